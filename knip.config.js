@@ -31,7 +31,7 @@ export default {
   ignore: ['**/gen/**'],
   // Called by name from scripts, not imported.
   // The font is named in a style sheet.
-  ignoreDependencies: ['@fontsource-variable/inter', 'dependency-cruiser', 'jest', 'typescript-native'],
+  ignoreDependencies: ['@fontsource-variable/inter', 'dependency-cruiser', 'jest', '@typescript/native'],
   // Programs of the machine, looked for before they are used.
   ignoreBinaries: [
     'apt-get',

@@ -1,10 +1,10 @@
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { builtModules } from './scripts/built-modules.js';
-import { memoryFolder } from './scripts/memory-folder.js';
-import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.js';
-import { LARGE_YOUNG_GENERATION, LATE_OPTIMIZATION } from './test/support/harness/optimizer.js';
-import { scaledTimeout } from './test/support/harness/switches.js';
+import { builtModules } from './scripts/built-modules.ts';
+import { memoryFolder } from './scripts/memory-folder.ts';
+import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.ts';
+import { LARGE_YOUNG_GENERATION, LATE_OPTIMIZATION } from './test/support/harness/optimizer.ts';
+import { scaledTimeout } from './test/support/harness/switches.ts';
 
 /*
  * A test's folder decides its project, apart from the files in scripts/suite-files.ts, and the project's prefix is its suite.

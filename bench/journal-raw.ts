@@ -1,15 +1,15 @@
 /**
  * The disk journal against the bare device: appends of 1 KiB with so many outstanding, beside write + fdatasync of batches
- * of the same size on a growing file, alternating in one run. Run with: npx tsx bench/journal-raw.ts [directory]
+ * of the same size on a growing file, alternating in one run. Run with: node bench/journal-raw.ts [directory]
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { SystemClock } from '../src/base/clock.js';
-import { silentLog } from '../src/base/log.js';
-import { ENTRY_HEADER_BYTES } from '../src/core/ports/journal.js';
-import { openDiskJournal } from '../src/journal/disk/index.js';
+import { SystemClock } from '../src/base/clock.ts';
+import { silentLog } from '../src/base/log.ts';
+import { ENTRY_HEADER_BYTES } from '../src/core/ports/journal.ts';
+import { openDiskJournal } from '../src/journal/disk/index.ts';
 
 const BODY_BYTES = 1024;
 const ENTRY_BYTES = ENTRY_HEADER_BYTES + BODY_BYTES;

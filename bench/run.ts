@@ -1,15 +1,15 @@
-import { CLUSTER_MEASURES } from './cluster/measures.js';
-import { agreement } from './harness/agreement.js';
-import { CORE_MEASURES, measureCore } from './harness/core.js';
-import { HEADLINE_ROWS, headlineTable } from './harness/headline.js';
-import { IDLE_MEASURES, measureIdle } from './harness/idle-connections.js';
-import { FLOOD_MEASURES, LATENCY_MEASURES } from './harness/latency.js';
-import { MEMORY_MEASURES, measureMemory } from './harness/memory.js';
-import { HELP, parseOptions, selected, type BenchOptions } from './harness/options.js';
-import { productMain } from './harness/paths.js';
-import { sharingServers } from './harness/pool.js';
-import { canPin, killChildrenOnExit } from './harness/process.js';
-import { publish } from './harness/publish.js';
+import { CLUSTER_MEASURES } from './cluster/measures.ts';
+import { agreement } from './harness/agreement.ts';
+import { CORE_MEASURES, measureCore } from './harness/core.ts';
+import { HEADLINE_ROWS, headlineTable } from './harness/headline.ts';
+import { IDLE_MEASURES, measureIdle } from './harness/idle-connections.ts';
+import { FLOOD_MEASURES, LATENCY_MEASURES } from './harness/latency.ts';
+import { MEMORY_MEASURES, measureMemory } from './harness/memory.ts';
+import { HELP, parseOptions, selected, type BenchOptions } from './harness/options.ts';
+import { productMain } from './harness/paths.ts';
+import { sharingServers } from './harness/pool.ts';
+import { canPin, killChildrenOnExit } from './harness/process.ts';
+import { publish } from './harness/publish.ts';
 import {
   BASELINE,
   formatNumber,
@@ -21,16 +21,16 @@ import {
   writeResults,
   type Measurement,
   type Row,
-} from './harness/report.js';
-import { measureStart, START_MEASURES } from './harness/start.js';
-import { recordVersion } from './harness/versions.js';
-import { MAIN_MEASURES, WIRE_MEASURES } from './harness/wire-measures.js';
-import { measureWire } from './harness/wires.js';
-import { KAFKA_MEASURES } from './kafka/measures.js';
-import { PRODUCTION_MEASURES } from './production/measures.js';
-import { LIBRARY_MEASURES } from './real/libraries.js';
-import { measureReal, REAL_MEASURES } from './real/measures.js';
-import { buildVersion } from './server/polymq.js';
+} from './harness/report.ts';
+import { measureStart, START_MEASURES } from './harness/start.ts';
+import { recordVersion } from './harness/versions.ts';
+import { MAIN_MEASURES, WIRE_MEASURES } from './harness/wire-measures.ts';
+import { measureWire } from './harness/wires.ts';
+import { KAFKA_MEASURES } from './kafka/measures.ts';
+import { PRODUCTION_MEASURES } from './production/measures.ts';
+import { LIBRARY_MEASURES } from './real/libraries.ts';
+import { measureReal, REAL_MEASURES } from './real/measures.ts';
+import { buildVersion } from './server/polymq.ts';
 
 interface Step {
   readonly id: string;

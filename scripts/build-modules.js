@@ -5,7 +5,11 @@ import { minifySync, transformSync } from 'rolldown/utils';
 
 const [dist = 'dist', src = join(import.meta.dirname, '../src')] = process.argv.slice(2);
 
-const WITHOUT_TYPES = { tsconfig: false, target: 'es2025', typescript: { onlyRemoveTypeImports: true } };
+const WITHOUT_TYPES = {
+  tsconfig: false,
+  target: 'esnext',
+  typescript: { onlyRemoveTypeImports: true, rewriteImportExtensions: 'rewrite' },
+};
 /** V8 keeps the source of all that is loaded, so comments would cost memory. */
 const WITHOUT_COMMENTS = {
   module: true,

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
-import { CURRENT_NATS, lookAgain, natsVersion, program } from '../test/support/harness/foreign.js';
+import { CURRENT_NATS, lookAgain, natsVersion, program } from '../test/support/harness/foreign.ts';
 
 const BUILD_MS_MAX = 600_000;
 

@@ -2,10 +2,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { natsConfig } from '../src/app/cli/cluster-init/nats-config.js';
-import { SECURED_SETTINGS } from '../src/app/cli/security/secured-setup.js';
-import { LOGIN_KEYS } from '../src/app/implied-defaults.js';
-import { SETTINGS } from '../src/app/settings.js';
+import { natsConfig } from '../src/app/cli/cluster-init/nats-config.ts';
+import { SECURED_SETTINGS } from '../src/app/cli/security/secured-setup.ts';
+import { LOGIN_KEYS } from '../src/app/implied-defaults.ts';
+import { SETTINGS } from '../src/app/settings.ts';
 
 const DEPLOY = join(import.meta.dirname, '../deploy');
 

@@ -16,7 +16,7 @@ function importsOf(file) {
   return ts
     .preProcessFile(readFileSync(file, 'utf8'))
     .importedFiles.filter(({ fileName }) => fileName.startsWith('.'))
-    .map(({ fileName }) => join(dirname(file), fileName.replace(/\.js$/, '.ts')));
+    .map(({ fileName }) => join(dirname(file), fileName));
 }
 
 // Tarjan's algorithm for strongly connected components.

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=64` };
 
 /** TypeScript 7 is several times as fast. ESLint and the build still need the API of version 6. */
-const TSC = 'node node_modules/typescript-native/bin/tsc';
+const TSC = 'node node_modules/@typescript/native/bin/tsc';
 
 /** The longest comes first. */
 const CHECKS = {

@@ -11,7 +11,7 @@ export const main = join(root, 'dist/app/main.js');
 const dashboard = join(root, 'dist/web/index.html');
 /** Written last of the declarations. */
 const commonJsDeclaration = join(root, 'dist/app/testing/index.d.cts');
-const tsc = join(root, 'node_modules/typescript-native/bin/tsc');
+const tsc = join(root, 'node_modules/@typescript/native/bin/tsc');
 const vite = join(root, 'node_modules/vite/bin/vite.js');
 
 export const BUILD_TOOLS_MISSING =

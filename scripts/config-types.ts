@@ -1,8 +1,8 @@
 // Generates the type of `startTestBroker`'s `config` from the forms in which a configuration file may write the settings.
 import { join } from 'node:path';
-import { formatted } from './formatted.js';
-import { SETTINGS } from '../src/app/settings.js';
-import { formOf, type Form, type MapForm } from '../src/input/files/form.js';
+import { formatted } from './formatted.ts';
+import { SETTINGS } from '../src/app/settings.ts';
+import { formOf, type Form, type MapForm } from '../src/input/files/form.ts';
 
 export const CONFIG_TYPES_FILE = join(import.meta.dirname, '../src/app/testing/gen/config-types.ts');
 

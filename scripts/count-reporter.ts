@@ -1,7 +1,7 @@
 // Prints the progress, the slowest files and the failed and skipped tests, and writes the counts to the file named by POLYMQ_TEST_COUNTS for scripts/vitest.ts.
 import { writeFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
-import type { Counts } from './counts.js';
+import type { Counts } from './counts.ts';
 
 const SLOWEST_FILES = Number(process.env['POLYMQ_TEST_SLOWEST'] ?? 15);
 const PROGRESS_EVERY_MS = 15_000;

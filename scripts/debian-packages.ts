@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, rmSync, writeFileSync } from 'node:fs';
-import { program } from '../test/support/harness/foreign.js';
+import { program } from '../test/support/harness/foreign.ts';
 
 const STEP_MS_MAX = 600_000;
 /** Debian asks this script before a package starts its service. */

@@ -1,7 +1,7 @@
 /** The demo's second part: each protocol's own client sends a message, and a route takes it to a client of the next protocol. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Driver } from '../test/connector-rules/drivers/driver.js';
-import { DRIVERS } from '../test/connector-rules/drivers/index.js';
+import type { Client, Driver } from '../test/connector-rules/drivers/driver.ts';
+import { DRIVERS } from '../test/connector-rules/drivers/index.ts';
 
 const STEP_TIMEOUT_MS = 20_000;
 const POLL_MS = 20;

@@ -4,8 +4,8 @@
  * each protocol to the next.
  */
 import { randomBytes } from 'node:crypto';
-import { cleanUp } from '../test/clients/cross-protocol/wires/clean-up.js';
-import { exchange } from '../test/clients/cross-protocol/wires/exchange.js';
+import { cleanUp } from '../test/clients/cross-protocol/wires/clean-up.ts';
+import { exchange } from '../test/clients/cross-protocol/wires/exchange.ts';
 import {
   channelsOf,
   CONSUMERS,
@@ -16,8 +16,8 @@ import {
   type Endpoints,
   type Message,
   type ProducerName,
-} from '../test/clients/cross-protocol/wires/index.js';
-import { showRoutes } from './demo-routes.js';
+} from '../test/clients/cross-protocol/wires/index.ts';
+import { showRoutes } from './demo-routes.ts';
 
 const STEP_TIMEOUT_MS = 10_000;
 

@@ -4,7 +4,7 @@ import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { preview } from 'vite';
-import { stage } from './site/stage.js';
+import { stage } from './site/stage.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 const SITE = join(ROOT, 'site');

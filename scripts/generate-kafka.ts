@@ -1,8 +1,8 @@
 // `npm run generate -- kafka`: writes src/connectors/kafka/wire/gen from the message definitions in the kafka-clients jar.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readDefinitions, versionRange } from './kafka/definitions.js';
-import { tableSource, typesSource } from './kafka/message-source.js';
+import { readDefinitions, versionRange } from './kafka/definitions.ts';
+import { tableSource, typesSource } from './kafka/message-source.ts';
 
 const API_NAMES = `
   Produce Fetch ListOffsets Metadata OffsetCommit OffsetFetch FindCoordinator JoinGroup Heartbeat LeaveGroup SyncGroup
@@ -57,7 +57,7 @@ const typeMap = (kind: string): string =>
 
 write('messages.ts', [typeMap('Request'), typeMap('Response'), ...Object.values(messages).map(typesSource)]);
 write('apis.ts', [
-  "import type { Api, ApiName, EmbeddedMessage } from '../schema.js';\n",
+  "import type { Api, ApiName, EmbeddedMessage } from '../schema.ts';\n",
   'export const APIS: { readonly [Name in ApiName]: Api<Name> } = {',
   ...API_NAMES.map(apiSource),
   '};\n',

@@ -14,7 +14,7 @@ import {
   SourceCodeInfoSchema,
   type FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import { installProtobufTools } from './protobuf-tools.js';
+import { installProtobufTools } from './protobuf-tools.ts';
 
 /**
  * Regenerates the Pub/Sub messages in src/connectors/gcp/wire/gen. The descriptors come from Google's Go module, because the protos in
@@ -84,7 +84,7 @@ try {
   const plugin = {
     local: protocGenEs,
     out: join(root, 'src/connectors/gcp/wire/gen'),
-    opt: 'target=ts,import_extension=js,erasable_syntax=true',
+    opt: 'target=ts,import_extension=ts,erasable_syntax=true',
   };
   const template = JSON.stringify({ version: 'v2', plugins: [plugin] });
   run(buf, ['generate', image, '--template', template, '--path', 'google/pubsub/v1']);

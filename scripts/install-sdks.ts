@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, mkdirSync, rmSync } from 'node:fs';
 import { devNull } from 'node:os';
 import { dirname, join } from 'node:path';
-import { BUILD_ENVIRONMENT } from '../test/support/deploy-files/testing-examples.js';
+import { BUILD_ENVIRONMENT } from '../test/support/deploy-files/testing-examples.ts';
 import {
   javaWith,
   javaWithAmqp10,
@@ -14,7 +14,7 @@ import {
   nodeWith,
   program,
   pythonWithSdk,
-} from '../test/support/harness/foreign.js';
+} from '../test/support/harness/foreign.ts';
 import {
   AMQP10_JARS,
   AVRO_JARS,
@@ -31,7 +31,7 @@ import {
   SERVICE_BUS_JMS_JARS,
   SPRING_JARS,
   type PythonSdk,
-} from '../test/support/harness/sdks.js';
+} from '../test/support/harness/sdks.ts';
 
 const STEP_MS_MAX = 900_000;
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies';

@@ -1,8 +1,8 @@
 // Writes the manual's list of KubeMQ's variables from the table that the broker reads them with.
 import { join } from 'node:path';
-import type { Row } from '../src/app/kubemq/rows.js';
-import { KUBEMQ_VARIABLES } from '../src/app/kubemq/variables.js';
-import { formatted } from './formatted.js';
+import type { Row } from '../src/app/kubemq/rows.ts';
+import { KUBEMQ_VARIABLES } from '../src/app/kubemq/variables.ts';
+import { formatted } from './formatted.ts';
 
 export const KUBEMQ_PAGE_FILE = join(import.meta.dirname, '../docs/migrate/kubemq-variables.md');
 

@@ -1,7 +1,7 @@
 // Derives the NATS settings in docs/reference/own-nats.md from the configuration that `polymq cluster init` writes.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { natsConfig } from '../src/app/cli/cluster-init/nats-config.js';
+import { natsConfig } from '../src/app/cli/cluster-init/nats-config.ts';
 
 export const NATS_GUIDE_FILE = join(import.meta.dirname, '../docs/reference/own-nats.md');
 

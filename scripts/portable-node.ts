@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { TOOLS } from '../test/support/harness/foreign.js';
+import { TOOLS } from '../test/support/harness/foreign.ts';
 
 /** The tests of the kits and archives package the running Node.js with its licence. This one stands in if the machine's cannot be packaged. */
 export const PORTABLE_NODE = {

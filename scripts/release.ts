@@ -1,17 +1,17 @@
 // `npm run release [-- [--node FOLDER|URL|local] [--platforms LIST] NAME...]`: builds the packages into release/. It publishes nothing.
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { archive } from './release/archive.js';
-import { buildPackages } from './release/build-packages.js';
-import { dotnetKit } from './release/kits/dotnet.js';
-import { goKit } from './release/kits/go.js';
-import { javaKit } from './release/kits/java.js';
-import { pythonKit } from './release/kits/python.js';
-import { localRuntime, NODE_DOWNLOADS, officialRuntimes, PLATFORMS } from './release/node-runtimes.js';
-import { nodeSupportProblem } from './release/node-support.js';
-import { npmPackage } from './release/npm-package.js';
-import { ROOT, VERSION } from './release/stage.js';
-import { runTool, type NodeRuntime, type PackageStep } from './release/step.js';
+import { archive } from './release/archive.ts';
+import { buildPackages } from './release/build-packages.ts';
+import { dotnetKit } from './release/kits/dotnet.ts';
+import { goKit } from './release/kits/go.ts';
+import { javaKit } from './release/kits/java.ts';
+import { pythonKit } from './release/kits/python.ts';
+import { localRuntime, NODE_DOWNLOADS, officialRuntimes, PLATFORMS } from './release/node-runtimes.ts';
+import { nodeSupportProblem } from './release/node-support.ts';
+import { npmPackage } from './release/npm-package.ts';
+import { ROOT, VERSION } from './release/stage.ts';
+import { runTool, type NodeRuntime, type PackageStep } from './release/step.ts';
 
 const STEPS: readonly PackageStep[] = [npmPackage, archive, pythonKit, javaKit, goKit, dotnetKit];
 

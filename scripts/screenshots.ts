@@ -8,12 +8,12 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { chromium } from 'playwright-core';
-import { startPolymq } from '../src/app/index.js';
-import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console/console-pages.js';
-import { AdminApi } from '../test/support/protocol-helpers/admin-api.js';
-import { program } from '../test/support/harness/foreign.js';
-import { urlOf } from '../test/support/broker/server.js';
-import { Shop, SHOP_CONFIG } from '../test/support/console/shop.js';
+import { startPolymq } from '../src/app/index.ts';
+import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console/console-pages.ts';
+import { AdminApi } from '../test/support/protocol-helpers/admin-api.ts';
+import { program } from '../test/support/harness/foreign.ts';
+import { urlOf } from '../test/support/broker/server.ts';
+import { Shop, SHOP_CONFIG } from '../test/support/console/shop.ts';
 
 const FOLDER = join(import.meta.dirname, '../.cache/screenshots');
 /** Traffic before the first screenshot, so that the charts have something to show. */

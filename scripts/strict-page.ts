@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { formatted } from './formatted.js';
-import type { StrictPoint } from '../src/core/strict/points.js';
-import { STRICT_LIMITS } from '../src/core/strict/strict-mode.js';
+import { formatted } from './formatted.ts';
+import type { StrictPoint } from '../src/core/strict/points.ts';
+import { STRICT_LIMITS } from '../src/core/strict/strict-mode.ts';
 
 export const STRICT_PAGE_FILE = join(import.meta.dirname, '../docs/strict-mode.md');
 export const STRICT_NAMES_FILE = join(import.meta.dirname, '../src/ops/config/gen/strict-names.ts');

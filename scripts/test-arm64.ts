@@ -1,10 +1,10 @@
 // A part of `npm run test:extended`: runs the archive and a core of the tests on Node.js for Linux arm64, under QEMU.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../test/support/harness/folder.js';
-import { ARM64_NODE, arm64Emulator, emulatorScript } from '../test/support/harness/foreign.js';
-import { report, skipSuite } from './counts.js';
-import { buildForTests, runVitest } from './vitest.js';
+import { temporaryFolder } from '../test/support/harness/folder.ts';
+import { ARM64_NODE, arm64Emulator, emulatorScript } from '../test/support/harness/foreign.ts';
+import { report, skipSuite } from './counts.ts';
+import { buildForTests, runVitest } from './vitest.ts';
 
 /** The archive, the journals' contract, and every protocol with a real client. */
 const CORE = ['test/deploy/install/arm64', 'test/interfaces/journal', 'test/connector-rules/drivers'];

@@ -1,11 +1,11 @@
 // `npm run test:cluster [--short|--sample] [--balanced] [--partitions=N] [filters]`: runs the client tests against three nodes on three NATS servers.
 // Every connection goes to the node that leads no partition, or with `--balanced` through a load balancer
 // (test/support/cluster/test-cluster.ts). `--short` and `--sample` run a selection in both ways. Other arguments go to vitest.
-import { natsMissing, startNats } from '../test/support/cluster/nats-server.js';
-import type { TestCluster } from '../test/support/cluster/test-cluster.js';
-import { SAMPLE_BALANCED_RUN, SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.js';
-import { report, skipSuite, type Counts } from './counts.js';
-import { buildForTests, runVitest } from './vitest.js';
+import { natsMissing, startNats } from '../test/support/cluster/nats-server.ts';
+import type { TestCluster } from '../test/support/cluster/test-cluster.ts';
+import { SAMPLE_BALANCED_RUN, SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from './cluster-selection.ts';
+import { report, skipSuite, type Counts } from './counts.ts';
+import { buildForTests, runVitest } from './vitest.ts';
 
 const CLIENT_PROJECTS = ['--project=*:clients'];
 

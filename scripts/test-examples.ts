@@ -2,9 +2,9 @@
 // and checks that they fail when their application has a bug.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { EXAMPLES, type Bug, type Example } from '../test/system/examples/applications/examples.js';
-import { canRun, runExample } from '../test/system/examples/applications/run-example.js';
-import { report, type Counts } from './counts.js';
+import { EXAMPLES, type Bug, type Example } from '../test/system/examples/applications/examples.ts';
+import { canRun, runExample } from '../test/system/examples/applications/run-example.ts';
+import { report, type Counts } from './counts.ts';
 
 const { values, positionals: names } = parseArgs({
   allowPositionals: true,

@@ -6,13 +6,13 @@ import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { root } from './compile.js';
-import { formatCounts, parseCounts, report, sum, type Counts } from './counts.js';
-import { PORTABLE_NODE } from './portable-node.js';
-import { isLocalPortable } from './release/node-runtimes.js';
-import { buildForTests, runVitest } from './vitest.js';
+import { formatCounts, parseCounts, report, sum, type Counts } from './counts.ts';
+import { PORTABLE_NODE } from './portable-node.ts';
+import { isLocalPortable } from './release/node-runtimes.ts';
+import { buildForTests, runVitest } from './vitest.ts';
 
 /** How a test takes its size from POLYMQ_TEST_SCALE, itself or through a helper. */
-const SCALES = /\b(scaled|sampled|thinned|simulationOfSeeds)\(|\bSCALE >= 1|\/budget\.js'/;
+const SCALES = /\b(scaled|sampled|thinned|simulationOfSeeds)\(|\bSCALE >= 1|\/budget\.ts'/;
 /** These have no real clients or processes, and need only one core. */
 const SIMULATED = /^(src|test.(property|simulation))\b/;
 const SCALE = { POLYMQ_TEST_SCALE: process.env['POLYMQ_TEST_SCALE'] ?? '1' };
@@ -32,7 +32,7 @@ function randomizedFiles(): string[] {
 
 /** Runs another test command, and takes the counts from its last line. */
 async function runScript(script: string, args: readonly string[]): Promise<Counts> {
-  const command = ['--import', 'tsx', join(import.meta.dirname, script), ...args];
+  const command = [join(import.meta.dirname, script), ...args];
   const child = spawn(process.execPath, command, { stdio: ['ignore', 'pipe', 'inherit'] });
   let lastLine = '';
   child.stdout.pipe(process.stdout);

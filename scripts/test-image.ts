@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { CLIENTS, JARS, outputOf, PROJECT, run, WORKSPACE } from '../test/deploy/image/workspace.js';
-import { report, type Counts } from './counts.js';
-import { installDebianPackages } from './debian-packages.js';
+import { CLIENTS, JARS, outputOf, PROJECT, run, WORKSPACE } from '../test/deploy/image/workspace.ts';
+import { report, type Counts } from './counts.ts';
+import { installDebianPackages } from './debian-packages.ts';
 
 /** Debian's packages, each with a program that shows it is installed. */
 const PACKAGES = {
@@ -72,7 +72,7 @@ async function step(
 ): Promise<boolean> {
   const unshare = ['--mount', '--pid', '--mount-proc', '--kill-child', ...namespaces];
   // The shell is process 1 of the namespace, and collects the exit codes of Podman's orphans, which Node.js would not.
-  const node = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath, '--import', 'tsx'];
+  const node = ['sh', '-c', '"$@"; exit $?', 'sh', process.execPath];
   // Two runs in one clone would share the storage, so the second one waits.
   const lock = ['--no-fork', join(WORKSPACE, 'lock')];
   const child = spawn(

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command } from 'commander';
-import { report } from './counts.js';
-import { buildForTests, runVitest } from './vitest.js';
+import { report } from './counts.ts';
+import { buildForTests, runVitest } from './vitest.ts';
 
 const command = new Command('npm run test:kubernetes --')
   .requiredOption('--kubeconfig <file>', 'a cluster made for tests, as the current context of this file')

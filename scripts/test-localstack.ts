@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { startHostedBroker } from '../src/app/testing/hosted-broker.js';
+import { startHostedBroker } from '../src/app/testing/hosted-broker.ts';
 
 /** The tests of this commit were read for outside hosts. Those that run use only `OUTSIDE_HOST` and `AWS_URL`. Read them again before you change it. */
 const COMMIT = '8b9a79f05846835cf4dff63ab7eefdde9df83783';

@@ -1,9 +1,9 @@
 // `npm run test:mqtt -- paho|mosquitto CLONE`: runs Paho's interoperability tests or Mosquitto's packet sequences against Polymq.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { temporaryFolder } from '../test/support/harness/folder.js';
-import { MOSQUITTO } from './mqtt/mosquitto.js';
-import { PAHO } from './mqtt/paho.js';
+import { temporaryFolder } from '../test/support/harness/folder.ts';
+import { MOSQUITTO } from './mqtt/mosquitto.ts';
+import { PAHO } from './mqtt/paho.ts';
 
 const [name, clone] = process.argv.slice(2);
 const suite = [PAHO, MOSQUITTO].find((one) => one.name === name);

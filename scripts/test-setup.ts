@@ -17,10 +17,10 @@ import {
   program,
   TOOLS,
   WINDOWS_NODE,
-} from '../test/support/harness/foreign.js';
-import { temporaryFolder } from '../test/support/harness/folder.js';
-import { RABBITMQ_4, rabbitMq4Installed } from '../test/clients/amqp/rabbitmq.js';
-import { buildCurrentNats } from './build-nats.js';
+} from '../test/support/harness/foreign.ts';
+import { temporaryFolder } from '../test/support/harness/folder.ts';
+import { RABBITMQ_4, rabbitMq4Installed } from '../test/clients/amqp/rabbitmq.ts';
+import { buildCurrentNats } from './build-nats.ts';
 import {
   buildRelease,
   RELEASE,
@@ -28,10 +28,10 @@ import {
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
   RELEASE_BEFORE_SHARE_GROUPS,
-} from './build-release.js';
-import { installDebianPackages } from './debian-packages.js';
-import { PORTABLE_NODE } from './portable-node.js';
-import { isLocalPortable } from './release/node-runtimes.js';
+} from './build-release.ts';
+import { installDebianPackages } from './debian-packages.ts';
+import { PORTABLE_NODE } from './portable-node.ts';
+import { isLocalPortable } from './release/node-runtimes.ts';
 
 const root = join(import.meta.dirname, '..');
 const { extended } = parseArgs({ options: { extended: { type: 'boolean', default: false } } }).values;
@@ -150,7 +150,7 @@ function fillNpmCache(): boolean {
 async function installSdks(): Promise<void> {
   const script = join(import.meta.dirname, 'install-sdks.ts');
   await once(
-    spawn(process.execPath, ['--import', 'tsx', script, ...process.argv.slice(2)], {
+    spawn(process.execPath, [script, ...process.argv.slice(2)], {
       stdio: ['ignore', 1, 2],
     }),
     'close',

@@ -3,12 +3,12 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { upgrade } from '../test/cluster-faults/hosts/upgrade.js';
-import { clusterMissing } from '../test/support/deployments/cluster.js';
-import { LATE_OPTIMIZATION } from '../test/support/harness/optimizer.js';
-import { buildRelease, RELEASE } from './build-release.js';
-import { report, skipSuite, type Counts } from './counts.js';
-import { buildForTests } from './vitest.js';
+import { upgrade } from '../test/cluster-faults/hosts/upgrade.ts';
+import { clusterMissing } from '../test/support/deployments/cluster.ts';
+import { LATE_OPTIMIZATION } from '../test/support/harness/optimizer.ts';
+import { buildRelease, RELEASE } from './build-release.ts';
+import { report, skipSuite, type Counts } from './counts.ts';
+import { buildForTests } from './vitest.ts';
 
 function refuse(message: string): never {
   console.error(message);

@@ -1,11 +1,11 @@
 // `npm test`, `test:system`, `test:simulation`, `test:faults` and `test:terraform`: builds, then runs one suite of
 // vitest.config.ts. `--connector NAME` selects one connector's files, and further arguments go to vitest.
 // The last line is `N passed, N failed[, N skipped]`.
-import { foreignTools } from '../test/support/harness/foreign.js';
+import { foreignTools } from '../test/support/harness/foreign.ts';
 import { root } from './compile.js';
-import { expandConnectors, listTestFiles } from './connector-tests.js';
-import { report } from './counts.js';
-import { buildForTests, runVitest } from './vitest.js';
+import { expandConnectors, listTestFiles } from './connector-tests.ts';
+import { report } from './counts.ts';
+import { buildForTests, runVitest } from './vitest.ts';
 
 function readFilters(args: readonly string[]): readonly string[] {
   try {

@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../test/support/harness/folder.js';
+import { temporaryFolder } from '../test/support/harness/folder.ts';
 import { compile, isBuilt, root } from './compile.js';
-import type { Counts } from './counts.js';
+import type { Counts } from './counts.ts';
 
 interface VitestOptions {
   readonly env?: Readonly<Record<string, string>>;

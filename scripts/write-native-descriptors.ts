@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fromBinary, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import { installProtobufTools } from './protobuf-tools.js';
+import { installProtobufTools } from './protobuf-tools.ts';
 
 const root = join(import.meta.dirname, '..');
 const folder = join(root, 'src/connectors/native/wire');

@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { connect } from 'amqplib';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { spawnBroker } from '../../test/support/broker/process.js';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { spawnBroker } from '../../test/support/broker/process.ts';
 
 const BODY = Buffer.alloc(1024, 'x');
 const BATCH = 1000;

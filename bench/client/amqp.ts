@@ -17,8 +17,8 @@ import {
   reserved,
   shortText,
   table,
-} from './amqp-frames.js';
-import { Inbox, openSocket, TurnWriter } from './socket.js';
+} from './amqp-frames.ts';
+import { Inbox, openSocket, TurnWriter } from './socket.ts';
 
 const DELIVER = 60 * 65_536 + 60;
 const BASIC_ACK = 60 * 65_536 + 80;

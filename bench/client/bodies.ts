@@ -1,6 +1,6 @@
 // Varied bodies for servers that compress. One repeated text would make compression look too good.
 import { createHash } from 'node:crypto';
-import { BODY_BYTES, SEQUENCE_DIGITS } from './body.js';
+import { BODY_BYTES, SEQUENCE_DIGITS } from './body.ts';
 
 /** More than any batch holds. */
 const COUNT = 2048;

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import { openSocket } from './socket.js';
+import { openSocket } from './socket.ts';
 
 export interface HttpAnswer {
   readonly status: number;

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import type { SecureContext } from 'node:tls';
-import { decodeHeaders, encodeHeaders } from './hpack.js';
-import { Inbox, openSocket, TurnWriter } from './socket.js';
+import { decodeHeaders, encodeHeaders } from './hpack.ts';
+import { Inbox, openSocket, TurnWriter } from './socket.ts';
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 const FRAME_HEAD_BYTES = 9;

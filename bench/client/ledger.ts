@@ -1,5 +1,5 @@
-import { History } from '../../test/support/history/history.js';
-import type { Verdict } from '../../test/support/history/violation.js';
+import { History } from '../../test/support/history/history.ts';
+import type { Verdict } from '../../test/support/history/violation.ts';
 
 const SENT = 1;
 const CONFIRMED = 2;

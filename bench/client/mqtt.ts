@@ -1,6 +1,6 @@
 import type { SecureContext } from 'node:tls';
 import { generate, type Packet } from 'mqtt-packet';
-import { Inbox, openSocket, TurnWriter } from './socket.js';
+import { Inbox, openSocket, TurnWriter } from './socket.ts';
 
 const [CONNACK, SUBACK] = [2, 9];
 const FIRST_FAILURE = 0x80;

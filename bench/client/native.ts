@@ -1,6 +1,6 @@
-import { bodyText } from './body.js';
-import { GrpcConnection, type GrpcCall, type GrpcEnd } from './http2.js';
-import { ProtoReader, ProtoWriter } from './proto.js';
+import { bodyText } from './body.ts';
+import { GrpcConnection, type GrpcCall, type GrpcEnd } from './http2.ts';
+import { ProtoReader, ProtoWriter } from './proto.ts';
 
 const SERVICE = '/kubemq.kubemq';
 const GET = 1;

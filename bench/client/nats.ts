@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { Inbox, openSocket, TurnWriter } from './socket.js';
+import { Inbox, openSocket, TurnWriter } from './socket.ts';
 
 const LF = 0x0a;
 const END = Buffer.from('\r\n');

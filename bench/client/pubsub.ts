@@ -1,6 +1,6 @@
-import { bodyText } from './body.js';
-import { GrpcConnection, type GrpcCall, type GrpcEnd, type GrpcLogin } from './http2.js';
-import { ProtoReader, ProtoWriter } from './proto.js';
+import { bodyText } from './body.ts';
+import { GrpcConnection, type GrpcCall, type GrpcEnd, type GrpcLogin } from './http2.ts';
+import { ProtoReader, ProtoWriter } from './proto.ts';
 
 const PUBLISHER = '/google.pubsub.v1.Publisher';
 const SUBSCRIBER = '/google.pubsub.v1.Subscriber';

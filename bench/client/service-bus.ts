@@ -1,6 +1,6 @@
-import { ACCEPTED, stateValue } from '../../src/transport/amqp10/delivery-state.js';
-import { NULL, of } from '../../src/transport/amqp10/types/value.js';
-import { frameBytes } from '../../test/support/protocol-helpers/amqp10-wire.js';
+import { ACCEPTED, stateValue } from '../../src/transport/amqp10/delivery-state.ts';
+import { NULL, of } from '../../src/transport/amqp10/types/value.ts';
+import { frameBytes } from '../../test/support/protocol-helpers/amqp10-wire.ts';
 
 const NAMESPACE = 'http://schemas.microsoft.com/netservices/2010/10/servicebus/connect';
 /** The settle modes of the SDKs' peek-lock receivers: the server confirms each settlement. */

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { signingKey, type SigningKey } from '../../src/connectors/aws/wire/signing-key.js';
+import { signingKey, type SigningKey } from '../../src/connectors/aws/wire/signing-key.ts';
 
 /** The access key and secret that signature-checking servers are configured with. */
 export const ACCESS_KEY = 'AKIABENCH';

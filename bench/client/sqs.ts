@@ -1,9 +1,9 @@
 import { isAscii } from 'node:buffer';
 import { hash } from 'node:crypto';
 import type { SecureContext } from 'node:tls';
-import { bodyText, writeSequence } from './body.js';
-import { Http1Connection } from './http1.js';
-import { RequestSigner, SIGNATURE_CHARS } from './sigv4.js';
+import { bodyText, writeSequence } from './body.ts';
+import { Http1Connection } from './http1.ts';
+import { RequestSigner, SIGNATURE_CHARS } from './sigv4.ts';
 
 const JSON_TYPE = 'application/x-amz-json-1.0';
 const EVENTS_TYPE = 'application/x-amz-json-1.1';

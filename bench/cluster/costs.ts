@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { residentMiB } from '../harness/cpu.js';
-import type { BenchOptions } from '../harness/options.js';
-import type { Row } from '../harness/report.js';
-import { sum } from '../harness/stats.js';
-import { createQueues } from './definitions.js';
-import { idleUsages } from './idle.js';
-import { withClusters, type Cluster } from './nodes.js';
-import { amqpTraffic } from './queue-traffic.js';
-import { warmUp } from './scale.js';
-import { UNCOMPRESSED, withTraffic } from './traffic.js';
-import { usageDuring, usageFor, type Usage } from './usage.js';
+import { residentMiB } from '../harness/cpu.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import type { Row } from '../harness/report.ts';
+import { sum } from '../harness/stats.ts';
+import { createQueues } from './definitions.ts';
+import { idleUsages } from './idle.ts';
+import { withClusters, type Cluster } from './nodes.ts';
+import { amqpTraffic } from './queue-traffic.ts';
+import { warmUp } from './scale.ts';
+import { UNCOMPRESSED, withTraffic } from './traffic.ts';
+import { usageDuring, usageFor, type Usage } from './usage.ts';
 
 const NODES = 3;
 const MORE_NODES = 3;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.js';
-import { SqsConnection } from '../client/sqs.js';
-import { createTopic } from '../kafka/light-client.js';
-import { expect } from '../load/job.js';
-import type { ClusterNode } from './nodes.js';
+import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.ts';
+import { SqsConnection } from '../client/sqs.ts';
+import { createTopic } from '../kafka/light-client.ts';
+import { expect } from '../load/job.ts';
+import type { ClusterNode } from './nodes.ts';
 
 const QUEUE_CREATORS = 64;
 const RETRY = { triesMax: 10, pauseMs: 500 };

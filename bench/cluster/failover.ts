@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compare, type Side } from '../harness/comparison.js';
-import { timedRun } from '../harness/figures.js';
-import type { BenchOptions } from '../harness/options.js';
-import { productMain } from '../harness/paths.js';
-import { hasFailed, type Measurement, type Row } from '../harness/report.js';
-import { median, sum } from '../harness/stats.js';
-import { expect, waitUntil } from '../load/job.js';
-import { commitOffsets, createQueues } from './definitions.js';
-import { statusOf, withClusters, type Cluster, type ClusterNode } from './nodes.js';
-import { probeMqtt, probeQueue, type Probe } from './probes.js';
-import { earlierBuild } from './release.js';
+import { compare, type Side } from '../harness/comparison.ts';
+import { timedRun } from '../harness/figures.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { productMain } from '../harness/paths.ts';
+import { hasFailed, type Measurement, type Row } from '../harness/report.ts';
+import { median, sum } from '../harness/stats.ts';
+import { expect, waitUntil } from '../load/job.ts';
+import { commitOffsets, createQueues } from './definitions.ts';
+import { statusOf, withClusters, type Cluster, type ClusterNode } from './nodes.ts';
+import { probeMqtt, probeQueue, type Probe } from './probes.ts';
+import { earlierBuild } from './release.ts';
 
 const QUEUES = 10_000;
 const OFFSETS = 150_000;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BenchOptions } from '../harness/options.js';
-import type { Row } from '../harness/report.js';
-import { withClusters, type Cluster } from './nodes.js';
-import { earlierBuild } from './release.js';
-import { describeUsage, usageFor, type Usage } from './usage.js';
+import type { BenchOptions } from '../harness/options.ts';
+import type { Row } from '../harness/report.ts';
+import { withClusters, type Cluster } from './nodes.ts';
+import { earlierBuild } from './release.ts';
+import { describeUsage, usageFor, type Usage } from './usage.ts';
 
 const RATIO_MAX = 0.33;
 /** A node that has started still compiles, and returns its memory after about 40 s. */

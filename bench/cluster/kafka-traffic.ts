@@ -1,12 +1,12 @@
-import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.js';
-import { readBatchHeader, splitBatches } from '../../src/connectors/kafka/wire/batch/header.js';
-import { encodeAssignment, encodeSubscription } from '../../src/connectors/kafka/wire/consumer-protocol.js';
-import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.js';
-import { bodyText } from '../client/body.js';
-import { createTopic } from '../kafka/light-client.js';
-import { expect } from '../load/job.js';
-import { first } from '../load/sqs.js';
-import type { Lane, Protocol } from './traffic.js';
+import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.ts';
+import { readBatchHeader, splitBatches } from '../../src/connectors/kafka/wire/batch/header.ts';
+import { encodeAssignment, encodeSubscription } from '../../src/connectors/kafka/wire/consumer-protocol.ts';
+import { KafkaWireClient } from '../../test/support/protocol-helpers/kafka-wire.ts';
+import { bodyText } from '../client/body.ts';
+import { createTopic } from '../kafka/light-client.ts';
+import { expect } from '../load/job.ts';
+import { first } from '../load/sqs.ts';
+import type { Lane, Protocol } from './traffic.ts';
 
 // The defaults of Kafka's Java client: batches of 16 KiB, five requests in flight, and fetches of 1 MiB that wait 500 ms.
 const BATCH_RECORDS = 15;

@@ -1,11 +1,11 @@
-import type { RealMeasure } from '../real/measures.js';
-import { measureCosts } from './costs.js';
-import { measureFailover } from './failover.js';
-import { measureIdleCluster } from './idle.js';
-import { kafkaTraffic } from './kafka-traffic.js';
-import { measureClusterPerfTest } from './perftest.js';
-import { amqpTraffic, sqsTraffic } from './queue-traffic.js';
-import { measureScaling, type Scaling } from './scale.js';
+import type { RealMeasure } from '../real/measures.ts';
+import { measureCosts } from './costs.ts';
+import { measureFailover } from './failover.ts';
+import { measureIdleCluster } from './idle.ts';
+import { kafkaTraffic } from './kafka-traffic.ts';
+import { measureClusterPerfTest } from './perftest.ts';
+import { amqpTraffic, sqsTraffic } from './queue-traffic.ts';
+import { measureScaling, type Scaling } from './scale.ts';
 
 function scaling(name: string, load: Scaling): RealMeasure {
   return { id: `cluster-scale-${name}`, run: (id, options) => measureScaling(id, load, options) };

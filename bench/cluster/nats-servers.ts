@@ -1,10 +1,10 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { listenersOf, requireLoopback } from '../harness/loopback.js';
-import { workFolder } from '../harness/paths.js';
-import { Child, freePort } from '../harness/process.js';
-import { sum } from '../harness/stats.js';
-import { nats, natsProgram } from '../server/nats.js';
+import { listenersOf, requireLoopback } from '../harness/loopback.ts';
+import { workFolder } from '../harness/paths.ts';
+import { Child, freePort } from '../harness/process.ts';
+import { sum } from '../harness/stats.ts';
+import { nats, natsProgram } from '../server/nats.ts';
 
 export const REPLICAS = 3;
 const TRIES_MAX = 3;

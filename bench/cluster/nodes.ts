@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { freePort } from '../../test/support/harness/free-port.js';
-import { listenersOf, requireLoopback } from '../harness/loopback.js';
-import { productMain } from '../harness/paths.js';
-import { Child } from '../harness/process.js';
-import { LOOPBACK_SETTINGS, readyPorts, SERVE_ALL } from '../server/polymq.js';
-import type { Ports } from '../server/server.js';
-import { REPLICAS, startNats, type NatsServers } from './nats-servers.js';
+import { freePort } from '../../test/support/harness/free-port.ts';
+import { listenersOf, requireLoopback } from '../harness/loopback.ts';
+import { productMain } from '../harness/paths.ts';
+import { Child } from '../harness/process.ts';
+import { LOOPBACK_SETTINGS, readyPorts, SERVE_ALL } from '../server/polymq.ts';
+import type { Ports } from '../server/server.ts';
+import { REPLICAS, startNats, type NatsServers } from './nats-servers.ts';
 
 const LOG_CHARACTERS = 1_500;
 const BALANCE_POLLS_MAX = 300;

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { BODY_BYTES } from '../client/body.js';
-import type { BenchOptions } from '../harness/options.js';
-import { workFolder } from '../harness/paths.js';
-import type { Measurement } from '../harness/report.js';
-import { comparePerfTest, type Scenario } from '../real/perftest.js';
-import { threeHosts } from '../server/cluster.js';
-import { rabbitmqCluster } from '../server/rabbitmq.js';
+import { BODY_BYTES } from '../client/body.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { workFolder } from '../harness/paths.ts';
+import type { Measurement } from '../harness/report.ts';
+import { comparePerfTest, type Scenario } from '../real/perftest.ts';
+import { threeHosts } from '../server/cluster.ts';
+import { rabbitmqCluster } from '../server/rabbitmq.ts';
 
 const QUEUES = 6;
 /** More than any commit holds. PerfTest's own bodies are zeros, which Polymq would compress to nothing. */

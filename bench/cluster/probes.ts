@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connectAsync, type MqttClient } from 'mqtt';
-import { SqsConnection, type SqsReceived } from '../client/sqs.js';
-import { leaderOf, statusOf, type ClusterNode } from './nodes.js';
+import { SqsConnection, type SqsReceived } from '../client/sqs.ts';
+import { leaderOf, statusOf, type ClusterNode } from './nodes.ts';
 
 const INTERVAL_MS = 20;
 const QUEUES_TRIED_MAX = 100;

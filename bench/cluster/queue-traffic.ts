@@ -1,11 +1,11 @@
-import { deferred } from '../../src/base/deferred.js';
-import { AmqpConnection } from '../client/amqp.js';
-import { publishTemplate } from '../client/amqp-frames.js';
-import { bodyText, readSequence, writeSequence } from '../client/body.js';
-import { SqsConnection } from '../client/sqs.js';
-import { receiveAndDelete, sqsQueue } from '../load/sqs-drain.js';
-import { BATCH_MAX, first, sendAll, sqsSenders } from '../load/sqs.js';
-import type { Lane, Loop, Protocol } from './traffic.js';
+import { deferred } from '../../src/base/deferred.ts';
+import { AmqpConnection } from '../client/amqp.ts';
+import { publishTemplate } from '../client/amqp-frames.ts';
+import { bodyText, readSequence, writeSequence } from '../client/body.ts';
+import { SqsConnection } from '../client/sqs.ts';
+import { receiveAndDelete, sqsQueue } from '../load/sqs-drain.ts';
+import { BATCH_MAX, first, sendAll, sqsSenders } from '../load/sqs.ts';
+import type { Lane, Loop, Protocol } from './traffic.ts';
 
 /** For each sender and receiver. With fewer, the wait for commits limits three nodes, and not their CPU time. */
 const SQS_CONNECTIONS = 4;

@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { RELEASE } from '../../scripts/build-release.js';
-import type { BenchOptions } from '../harness/options.js';
-import { productMain, REPOSITORY } from '../harness/paths.js';
-import { BASELINE } from '../harness/report.js';
-import { recordVersion } from '../harness/versions.js';
-import { buildVersion } from '../server/polymq.js';
+import { RELEASE } from '../../scripts/build-release.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { productMain, REPOSITORY } from '../harness/paths.ts';
+import { BASELINE } from '../harness/report.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { buildVersion } from '../server/polymq.ts';
 
 /** The build to compare with: that of `--baseline`, or else the current release. Undefined if `--peers` leaves it out. */
 export function earlierBuild({ baseline, peers }: BenchOptions): { name: string; main: string } | undefined {

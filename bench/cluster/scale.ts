@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { compare, type Column, type Side } from '../harness/comparison.js';
-import type { BenchOptions } from '../harness/options.js';
-import type { Measurement } from '../harness/report.js';
-import { NODE_SHARE, shareAbsent, withShares } from '../harness/share.js';
-import { withClusters, type Cluster } from './nodes.js';
-import { UNCOMPRESSED, withTraffic, type Entry, type Protocol } from './traffic.js';
-import { runOf, usageFor } from './usage.js';
+import { compare, type Column, type Side } from '../harness/comparison.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import type { Measurement } from '../harness/report.ts';
+import { NODE_SHARE, shareAbsent, withShares } from '../harness/share.ts';
+import { withClusters, type Cluster } from './nodes.ts';
+import { UNCOMPRESSED, withTraffic, type Entry, type Protocol } from './traffic.ts';
+import { runOf, usageFor } from './usage.ts';
 
 const RATIO_MIN = 2.2;
 /** Each node compiles its code, without a limit, until it has used this much CPU time. */

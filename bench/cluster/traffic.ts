@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Ledger } from '../client/ledger.js';
-import { sum } from '../harness/stats.js';
-import { leaderOf, statusOf, type Cluster, type ClusterNode } from './nodes.js';
+import { Ledger } from '../client/ledger.ts';
+import { sum } from '../harness/stats.ts';
+import { leaderOf, statusOf, type Cluster, type ClusterNode } from './nodes.ts';
 
 /** One queue or topic for each partition of a default cluster, except the controller. */
 const LANES = 15;

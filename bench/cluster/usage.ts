@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { machineSeconds, threadSeconds } from '../harness/cpu.js';
-import { sum } from '../harness/stats.js';
-import type { Run } from '../load/job.js';
-import type { Cluster } from './nodes.js';
+import { machineSeconds, threadSeconds } from '../harness/cpu.ts';
+import { sum } from '../harness/stats.ts';
+import type { Run } from '../load/job.ts';
+import type { Cluster } from './nodes.ts';
 
 /** What a cluster used in each second. */
 export interface Usage {

@@ -1,7 +1,7 @@
-import { readSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { channelName } from '../../src/core/channel-name.js';
-import { makeQueue, message, openStore, produce } from './store.js';
+import { readSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { channelName } from '../../src/core/channel-name.ts';
+import { makeQueue, message, openStore, produce } from './store.ts';
 
 const PRODUCERS = 2048;
 const CONSUMERS = 128;

@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { runJson } from '../harness/run-json.js';
-import { benchModule, PRODUCT_FLAGS } from '../harness/paths.js';
-import { Child } from '../harness/process.js';
-import { median } from '../harness/stats.js';
-import type { FillResult, OpenResult } from './backlog-step.js';
-import type { CoreFigure, CoreMeasure } from './job.js';
-import { list } from './send.js';
-import { dropPageCache } from './store.js';
+import { runJson } from '../harness/run-json.ts';
+import { benchModule, PRODUCT_FLAGS } from '../harness/paths.ts';
+import { Child } from '../harness/process.ts';
+import { median } from '../harness/stats.ts';
+import type { FillResult, OpenResult } from './backlog-step.ts';
+import type { CoreFigure, CoreMeasure } from './job.ts';
+import { list } from './send.ts';
+import { dropPageCache } from './store.ts';
 
 const MESSAGES = 2_000_000;
 const FILL_SECONDS_MAX = 300;
@@ -82,7 +82,7 @@ function medianFigure({ measure, unit, note = '' }: Label, values: readonly numb
 
 function step<T>(name: string, folder: string): Promise<T> {
   return runJson<T>(
-    ['--expose-gc', benchModule('core/backlog-step.js'), name, folder, String(MESSAGES)],
+    ['--expose-gc', benchModule('core/backlog-step.ts'), name, folder, String(MESSAGES)],
     undefined,
   );
 }
@@ -91,7 +91,7 @@ async function fillAndKill(folder: string): Promise<FillResult> {
   const args = [
     ...PRODUCT_FLAGS,
     '--expose-gc',
-    benchModule('core/backlog-step.js'),
+    benchModule('core/backlog-step.ts'),
     'fill-and-wait',
     folder,
     String(MESSAGES),

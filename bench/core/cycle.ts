@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { readSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { deviceAppend } from '../harness/device.js';
-import { median } from '../harness/stats.js';
-import type { CoreJob, CoreMeasure } from './job.js';
-import { list } from './send.js';
-import { makeQueue, message, openStore, within } from './store.js';
-import { Usage } from './usage.js';
+import { readSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { deviceAppend } from '../harness/device.ts';
+import { median } from '../harness/stats.ts';
+import type { CoreJob, CoreMeasure } from './job.ts';
+import { list } from './send.ts';
+import { makeQueue, message, openStore, within } from './store.ts';
+import { Usage } from './usage.ts';
 
 const PRODUCERS = 512;
 const CONSUMERS = 64;

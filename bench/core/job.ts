@@ -1,4 +1,4 @@
-import type { Row } from '../harness/report.js';
+import type { Row } from '../harness/report.ts';
 
 /** What the core worker is told, as one JSON argument. */
 export interface CoreJob {

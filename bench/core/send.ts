@@ -1,11 +1,11 @@
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { deviceAppend } from '../harness/device.js';
-import { median } from '../harness/stats.js';
-import type { CoreFigure, CoreJob, CoreMeasure } from './job.js';
-import { makeQueue, message, openStore, produce, within } from './store.js';
-import { Usage } from './usage.js';
+import { deviceAppend } from '../harness/device.ts';
+import { median } from '../harness/stats.ts';
+import type { CoreFigure, CoreJob, CoreMeasure } from './job.ts';
+import { makeQueue, message, openStore, produce, within } from './store.ts';
+import { Usage } from './usage.ts';
 
 const LOOP_DELAY_RESOLUTION_MS = 1;
 const WARM_UP_SECONDS = 2;

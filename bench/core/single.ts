@@ -1,9 +1,9 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { BODY_BYTES } from '../client/body.js';
-import { percentile } from '../harness/stats.js';
-import type { CoreFigure, CoreMeasure } from './job.js';
-import { makeQueue, message, openStore, sendAll } from './store.js';
+import { BODY_BYTES } from '../client/body.ts';
+import { percentile } from '../harness/stats.ts';
+import type { CoreFigure, CoreMeasure } from './job.ts';
+import { makeQueue, message, openStore, sendAll } from './store.ts';
 
 const PAUSE_MS = 5;
 const WARM_UP_SENDS = 100;

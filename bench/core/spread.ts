@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { readSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { median } from '../harness/stats.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { channelName } from '../../src/core/channel-name.js';
-import type { CoreFigure, CoreJob, CoreMeasure } from './job.js';
-import { list } from './send.js';
-import { makeQueue, message, openStore, produce } from './store.js';
+import { readSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { median } from '../harness/stats.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { channelName } from '../../src/core/channel-name.ts';
+import type { CoreFigure, CoreJob, CoreMeasure } from './job.ts';
+import { list } from './send.ts';
+import { makeQueue, message, openStore, produce } from './store.ts';
 
 const MESSAGES = 1_000_000;
 const QUEUES = 10_000;

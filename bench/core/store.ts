@@ -1,14 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { growWithUse } from '../../src/app/process/v8-settings.js';
-import { SystemClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { openBroker, type OpenBroker } from '../../src/core/broker.js';
-import { channelName, type ChannelName } from '../../src/core/channel-name.js';
-import type { OutgoingMessage } from '../../src/core/message.js';
-import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { BODY_BYTES, writeSequence } from '../client/body.js';
+import { growWithUse } from '../../src/app/process/v8-settings.ts';
+import { SystemClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { openBroker, type OpenBroker } from '../../src/core/broker.ts';
+import { channelName, type ChannelName } from '../../src/core/channel-name.ts';
+import type { OutgoingMessage } from '../../src/core/message.ts';
+import { openDiskJournal } from '../../src/journal/disk/index.ts';
+import { BODY_BYTES, writeSequence } from '../client/body.ts';
 
 const FILLING = Buffer.alloc(BODY_BYTES, 0x78);
 

@@ -1,4 +1,4 @@
-import { machineSeconds } from '../harness/cpu.js';
+import { machineSeconds } from '../harness/cpu.ts';
 
 /** Processor time of this process and of all others since it was made. */
 export class Usage {

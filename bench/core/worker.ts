@@ -1,11 +1,11 @@
-import type { CoreJob, CoreMeasure } from './job.js';
+import type { CoreJob, CoreMeasure } from './job.ts';
 
 const MEASURES: Readonly<Record<string, () => Promise<CoreMeasure>>> = {
-  'core-send': async () => (await import('./send.js')).coreSend,
-  'core-cycle': async () => (await import('./cycle.js')).coreCycle,
-  'core-single': async () => (await import('./single.js')).coreSingle,
-  'core-backlog': async () => (await import('./backlog.js')).coreBacklog,
-  'core-spread': async () => (await import('./spread.js')).coreSpread,
+  'core-send': async () => (await import('./send.ts')).coreSend,
+  'core-cycle': async () => (await import('./cycle.ts')).coreCycle,
+  'core-single': async () => (await import('./single.ts')).coreSingle,
+  'core-backlog': async () => (await import('./backlog.ts')).coreBacklog,
+  'core-spread': async () => (await import('./spread.ts')).coreSpread,
 };
 
 /** Runs one measure and prints its figures as one line of JSON. */

@@ -1,4 +1,4 @@
-import { each, pages, type Client, type Kind, type Phase } from './client.js';
+import { each, pages, type Client, type Kind, type Phase } from './client.ts';
 
 const DURABLE = { durable: true };
 const BINDINGS = 'bindings/%2F/e/amq.topic/q/queue';

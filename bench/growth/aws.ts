@@ -1,4 +1,4 @@
-import { each, pages, type Client, type Kind, type Phase } from './client.js';
+import { each, pages, type Client, type Kind, type Phase } from './client.ts';
 
 const ACCOUNT = '000000000000';
 const url = (name: string): string => `http://127.0.0.1/${ACCOUNT}/${name}`;

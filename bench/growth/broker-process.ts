@@ -22,7 +22,7 @@ export interface BrokerReport {
 
 /** Starts and controls `broker.ts`. */
 export class BrokerProcess {
-  readonly #child = fork(fileURLToPath(new URL('./broker.js', import.meta.url)));
+  readonly #child = fork(fileURLToPath(new URL('./broker.ts', import.meta.url)));
   readonly #exited = once(this.#child, 'exit');
 
   async ask(request: BrokerRequest = {}): Promise<BrokerReport> {

@@ -1,6 +1,6 @@
 // The broker under test. It runs in a process of its own, so that its CPU time excludes the client's.
-import { startPolymq, type RunningBroker } from '../../src/app/index.js';
-import type { BrokerReport, BrokerRequest } from './broker-process.js';
+import { startPolymq, type RunningBroker } from '../../src/app/index.ts';
+import type { BrokerReport, BrokerRequest } from './broker-process.ts';
 
 let running: RunningBroker | undefined;
 

@@ -1,5 +1,5 @@
-import { Http1Connection } from '../client/http1.js';
-import type { Ports } from './broker-process.js';
+import { Http1Connection } from '../client/http1.ts';
+import type { Ports } from './broker-process.ts';
 
 const CONCURRENT_CALLS = 16;
 const GUEST = `Basic ${Buffer.from('guest:guest').toString('base64')}`;

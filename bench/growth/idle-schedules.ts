@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { createSchedules } from './aws.js';
-import { BrokerProcess } from './broker-process.js';
-import { Client } from './client.js';
+import { createSchedules } from './aws.ts';
+import { BrokerProcess } from './broker-process.ts';
+import { Client } from './client.ts';
 
 /** The garbage collector and the compiler keep working for a while after a load. */
 const SETTLE_MS = 30_000;

@@ -1,4 +1,4 @@
-import { each, type Kind, type Phase } from './client.js';
+import { each, type Kind, type Phase } from './client.ts';
 
 const MESSAGES = { messages: [{ body: 'm' }] };
 

@@ -1,19 +1,19 @@
 // The ways that one message can take. None of them may cost more because the broker has other resources.
-import { amqp } from '../../test/support/uniform-clients/amqp.js';
+import { amqp } from '../../test/support/uniform-clients/amqp.ts';
 import type {
   Client as ProtocolClient,
   Consumer,
   Delivery,
   Endpoint,
   Protocol,
-} from '../../test/support/uniform-clients/client.js';
-import { eventBridge } from '../../test/support/uniform-clients/eventbridge.js';
-import { PROTOCOLS } from '../../test/support/uniform-clients/index.js';
-import { pubSub } from '../../test/support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../test/support/uniform-clients/service-bus.js';
-import { sns } from '../../test/support/uniform-clients/sns.js';
-import { sqs } from '../../test/support/uniform-clients/sqs.js';
-import { each, type Client } from './client.js';
+} from '../../test/support/uniform-clients/client.ts';
+import { eventBridge } from '../../test/support/uniform-clients/eventbridge.ts';
+import { PROTOCOLS } from '../../test/support/uniform-clients/index.ts';
+import { pubSub } from '../../test/support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../test/support/uniform-clients/service-bus.ts';
+import { sns } from '../../test/support/uniform-clients/sns.ts';
+import { sqs } from '../../test/support/uniform-clients/sqs.ts';
+import { each, type Client } from './client.ts';
 
 /** Takes one message along a path. It throws if the message has gone another way. */
 export type Step = () => Promise<void>;

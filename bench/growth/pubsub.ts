@@ -1,4 +1,4 @@
-import { each, pages, type Client, type Kind, type Phase } from './client.js';
+import { each, pages, type Client, type Kind, type Phase } from './client.ts';
 
 const PROJECT = 'projects/growth';
 const AVRO = JSON.stringify({ type: 'record', name: 'R', fields: [{ name: 'a', type: 'string' }] });

@@ -4,14 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { AMQP_KINDS } from './amqp.js';
-import { AWS_KINDS } from './aws.js';
-import { BrokerProcess } from './broker-process.js';
-import { Client, type Kind } from './client.js';
-import { NATIVE_KINDS } from './native.js';
-import { addBystanders, BYSTANDERS_MAX, PATHS, type Path, type Step } from './paths.js';
-import { PUBSUB_KINDS } from './pubsub.js';
-import { SERVICE_BUS_KINDS } from './service-bus.js';
+import { AMQP_KINDS } from './amqp.ts';
+import { AWS_KINDS } from './aws.ts';
+import { BrokerProcess } from './broker-process.ts';
+import { Client, type Kind } from './client.ts';
+import { NATIVE_KINDS } from './native.ts';
+import { addBystanders, BYSTANDERS_MAX, PATHS, type Path, type Step } from './paths.ts';
+import { PUBSUB_KINDS } from './pubsub.ts';
+import { SERVICE_BUS_KINDS } from './service-bus.ts';
 
 const KINDS = Object.entries({
   ...AWS_KINDS,

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { BrokerProcess } from './broker-process.js';
-import { Client, each } from './client.js';
+import { BrokerProcess } from './broker-process.ts';
+import { Client, each } from './client.ts';
 
 const SIZES = [100, 10_000] as const;
 const RATIO_MAX = 2;

@@ -1,8 +1,8 @@
-import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { NULL, of } from '../../src/transport/amqp10/types/value.js';
-import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
-import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';
-import { each, type Client, type Kind, type Phase } from './client.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.ts';
+import { NULL, of } from '../../src/transport/amqp10/types/value.ts';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.ts';
+import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.ts';
+import { each, type Client, type Kind, type Phase } from './client.ts';
 
 const SUBSCRIPTIONS_MAX = 2_000;
 const TOPIC_MESSAGES = 100;

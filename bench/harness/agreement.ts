@@ -1,4 +1,4 @@
-import { formatRatio, markdownTable, type Results, type Row } from './report.js';
+import { formatRatio, markdownTable, type Results, type Row } from './report.ts';
 
 /** Whole runs agree if, for every ratio, their confidence intervals have a value in common. */
 export function agreement(runs: readonly Results[]): { text: string; agrees: boolean } {

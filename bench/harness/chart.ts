@@ -1,4 +1,4 @@
-import { formatFactor } from './report.js';
+import { formatFactor } from './report.ts';
 
 /** One bar. `advantage` is how many times better Polymq is, so a value below 1 is a loss. */
 export interface Bar {

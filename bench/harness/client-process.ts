@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { join } from 'node:path';
-import { REPOSITORY } from './paths.js';
-import { Child, type SpawnOptions } from './process.js';
+import { REPOSITORY } from './paths.ts';
+import { Child, type SpawnOptions } from './process.ts';
 
 /** The line with which the process ends its answer. `ToolRunner.java` has it too. */
 export const END_OF_ANSWER = '== done';

@@ -1,13 +1,13 @@
 // The method of every repeated comparison: the servers take turns until the confidence intervals of their ratios are narrow.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Run } from '../load/job.js';
-import { processSeconds } from './cpu.js';
-import { describeRuns, FIGURES, type Figure } from './figures.js';
-import { headlineRowOf } from './headline.js';
-import type { BenchOptions } from './options.js';
-import { withSpareCoreForCompiler } from './process.js';
-import { BASELINE, reasonOf, type Measurement, type Row } from './report.js';
-import { confidenceInterval, geometricMean, sum } from './stats.js';
+import type { Run } from '../load/job.ts';
+import { processSeconds } from './cpu.ts';
+import { describeRuns, FIGURES, type Figure } from './figures.ts';
+import { headlineRowOf } from './headline.ts';
+import type { BenchOptions } from './options.ts';
+import { withSpareCoreForCompiler } from './process.ts';
+import { BASELINE, reasonOf, type Measurement, type Row } from './report.ts';
+import { confidenceInterval, geometricMean, sum } from './stats.ts';
 
 /** A ratio is precise when both ends of its confidence interval are within this factor of it. */
 const PRECISION = 1.1;

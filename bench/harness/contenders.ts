@@ -1,11 +1,11 @@
 // Chooses the servers of a comparison, and keeps them running during it.
-import type { Run } from '../load/job.js';
-import type { Contender, Server } from '../server/server.js';
-import { compare, Skipped, type Column, type Side } from './comparison.js';
-import type { BenchOptions } from './options.js';
-import { productMain } from './paths.js';
-import { acquire } from './pool.js';
-import { BASELINE, type Measurement } from './report.js';
+import type { Run } from '../load/job.ts';
+import type { Contender, Server } from '../server/server.ts';
+import { compare, Skipped, type Column, type Side } from './comparison.ts';
+import type { BenchOptions } from './options.ts';
+import { productMain } from './paths.ts';
+import { acquire } from './pool.ts';
+import { BASELINE, type Measurement } from './report.ts';
 
 /** What Node.js needs. */
 const WARM_UP_SECONDS = 3;

@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
-import { runJson } from './run-json.js';
-import { benchModule, workFolder } from './paths.js';
-import type { BenchOptions } from './options.js';
-import type { Row } from './report.js';
-import type { CoreFigure, CoreJob } from '../core/job.js';
+import { runJson } from './run-json.ts';
+import { benchModule, workFolder } from './paths.ts';
+import type { BenchOptions } from './options.ts';
+import type { Row } from './report.ts';
+import type { CoreFigure, CoreJob } from '../core/job.ts';
 
 /** Measures of the core inside one process, without a network; see `core/worker.ts` for what each does. */
 export const CORE_MEASURES = [
@@ -19,7 +19,7 @@ export async function measureCore({ id }: { readonly id: string }, options: Benc
   const folder = workFolder(id);
   try {
     const job: CoreJob = { measure: id, folder, seconds: options.seconds, runs: options.runs };
-    const args = ['--expose-gc', benchModule('core/worker.js'), JSON.stringify(job)];
+    const args = ['--expose-gc', benchModule('core/worker.ts'), JSON.stringify(job)];
     const figures = await runJson<readonly CoreFigure[]>(args, undefined);
     // JSON turns NaN into null.
     const plain = (value: number | null | undefined) => value ?? undefined;

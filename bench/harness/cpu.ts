@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
-import { sum } from './stats.js';
+import { sum } from './stats.ts';
 
 // The kernel reports times in this many ticks a second on every Linux in use.
 const TICKS_PER_SECOND = 100;

@@ -1,6 +1,6 @@
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { percentile } from './stats.js';
+import { percentile } from './stats.ts';
 
 const MESSAGE_BYTES = 1024;
 /** One file for each run, because the blocks of a deleted file would be reused and the file would not really grow. */

@@ -1,5 +1,5 @@
-import type { Phase, Run } from '../load/job.js';
-import { median, sum } from './stats.js';
+import type { Phase, Run } from '../load/job.ts';
+import { median, sum } from './stats.ts';
 
 /** A client that uses this much of its core limits the rate. */
 const SATURATED_CORES = 0.9;

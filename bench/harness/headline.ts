@@ -1,4 +1,4 @@
-import { advantage, hasFailed, type Row } from './report.js';
+import { advantage, hasFailed, type Row } from './report.ts';
 
 interface HeadlineRow extends Pick<Row, 'id' | 'measure' | 'against'> {
   /** The row's title in the README, if it is shown there. */

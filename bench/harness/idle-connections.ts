@@ -1,13 +1,13 @@
 import type { Socket } from 'node:net';
-import { connectMqtt } from '../client/mqtt.js';
-import { expect, sleep } from '../load/job.js';
-import { mosquitto } from '../server/mosquitto.js';
-import { polymq } from '../server/polymq.js';
-import type { Contender } from '../server/server.js';
-import { residentMiB } from './cpu.js';
-import type { BenchOptions } from './options.js';
-import type { Row } from './report.js';
-import { wanted } from './contenders.js';
+import { connectMqtt } from '../client/mqtt.ts';
+import { expect, sleep } from '../load/job.ts';
+import { mosquitto } from '../server/mosquitto.ts';
+import { polymq } from '../server/polymq.ts';
+import type { Contender } from '../server/server.ts';
+import { residentMiB } from './cpu.ts';
+import type { BenchOptions } from './options.ts';
+import type { Row } from './report.ts';
+import { wanted } from './contenders.ts';
 
 const CONNECTIONS = 10_000;
 const CONNECTING_MAX = 50;

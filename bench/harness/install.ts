@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { PEERS } from './paths.js';
+import { PEERS } from './paths.ts';
 
 const INSTALL_MS_MAX = 900_000;
 const ERROR_CHARACTERS_MAX = 300;

@@ -1,9 +1,9 @@
-import { emulator } from '../server/emulator.js';
-import { fauxqs } from '../server/fauxqs.js';
-import { polymqSigned } from '../server/polymq.js';
-import { rabbitmq } from '../server/rabbitmq.js';
-import type { Contender } from '../server/server.js';
-import type { WireMeasure } from './wire-measures.js';
+import { emulator } from '../server/emulator.ts';
+import { fauxqs } from '../server/fauxqs.ts';
+import { polymqSigned } from '../server/polymq.ts';
+import { rabbitmq } from '../server/rabbitmq.ts';
+import type { Contender } from '../server/server.ts';
+import type { WireMeasure } from './wire-measures.ts';
 
 function latency(name: string, wire: string, title: string, peer?: Contender): WireMeasure {
   return {

@@ -1,5 +1,5 @@
 import { readdirSync, readlinkSync } from 'node:fs';
-import { processTree, readProc } from './cpu.js';
+import { processTree, readProc } from './cpu.ts';
 
 const LISTEN = '0A';
 

@@ -1,11 +1,11 @@
-import { residentMiB } from './cpu.js';
-import { median } from './stats.js';
-import { wanted } from './contenders.js';
-import type { BenchOptions } from './options.js';
-import type { Row } from './report.js';
-import { polymq, polymqAmqpOnly } from '../server/polymq.js';
-import { rabbitmq } from '../server/rabbitmq.js';
-import type { Contender } from '../server/server.js';
+import { residentMiB } from './cpu.ts';
+import { median } from './stats.ts';
+import { wanted } from './contenders.ts';
+import type { BenchOptions } from './options.ts';
+import type { Row } from './report.ts';
+import { polymq, polymqAmqpOnly } from '../server/polymq.ts';
+import { rabbitmq } from '../server/rabbitmq.ts';
+import type { Contender } from '../server/server.ts';
 
 /** The wait after a start, during which the garbage of the start is collected. */
 const QUIET_SECONDS = 10;

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { productMain } from './paths.js';
+import { productMain } from './paths.ts';
 
 export interface BenchOptions {
   /** Prefixes of the ids to run. Empty means all. */

@@ -32,7 +32,7 @@ export function syncWorkFolders(): void {
   spawnSync('sync', ['--file-system', REPOSITORY]);
 }
 
-/** Path of a compiled module of the bench, beside this one. */
+/** The path of a module of the benchmark, given from its folder. */
 export function benchModule(path: string): string {
   return join(dirname(fileURLToPath(import.meta.url)), '..', path);
 }

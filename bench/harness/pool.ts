@@ -1,4 +1,4 @@
-import type { Contender, Server } from '../server/server.js';
+import type { Contender, Server } from '../server/server.ts';
 
 export interface AcquiredServer extends Server {
   /** Whether an earlier measurement has used this process, so that its code is already compiled. */

@@ -2,9 +2,9 @@ import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { existsSync, readdirSync, readlinkSync } from 'node:fs';
 import { connect } from 'node:net';
 import { basename, delimiter, join } from 'node:path';
-import { processTree, readProc } from './cpu.js';
+import { processTree, readProc } from './cpu.ts';
 
-export { freePort } from '../../test/support/harness/free-port.js';
+export { freePort } from '../../test/support/harness/free-port.ts';
 
 /** Processor cores: servers run on the first, generators on the second. */
 export const SERVER_CORE = 0;

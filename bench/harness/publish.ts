@@ -1,9 +1,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatted } from '../../scripts/formatted.js';
-import { describeChart, drawChart, type Bar } from './chart.js';
-import { HEADLINE_ROWS, headlineRowOf, headlineTable } from './headline.js';
-import { REPOSITORY } from './paths.js';
+import { formatted } from '../../scripts/formatted.ts';
+import { describeChart, drawChart, type Bar } from './chart.ts';
+import { HEADLINE_ROWS, headlineRowOf, headlineTable } from './headline.ts';
+import { REPOSITORY } from './paths.ts';
 import {
   advantage,
   BASELINE,
@@ -15,7 +15,7 @@ import {
   standing,
   type Results,
   type Row,
-} from './report.js';
+} from './report.ts';
 
 /** The runs that the page shows, kept so that a later run can replace some of their rows. */
 const PUBLISHED = join(REPOSITORY, 'bench', 'published.json');

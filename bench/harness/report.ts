@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { cpus, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { commandOf, type BenchOptions } from './options.js';
-import { RESULTS } from './paths.js';
-import type { Interval } from './stats.js';
-import { versions } from './versions.js';
+import { commandOf, type BenchOptions } from './options.ts';
+import { RESULTS } from './paths.ts';
+import type { Interval } from './stats.ts';
+import { versions } from './versions.ts';
 
 /** The name of the build that `--baseline` selects. */
 export const BASELINE = 'baseline';

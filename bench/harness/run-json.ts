@@ -1,5 +1,5 @@
-import { PRODUCT_FLAGS } from './paths.js';
-import { Child } from './process.js';
+import { PRODUCT_FLAGS } from './paths.ts';
+import { Child } from './process.ts';
 
 /** Enough for all runs of the slowest measurement on a busy machine. */
 const WORKER_SECONDS_MAX = 1800;

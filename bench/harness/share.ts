@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, mkdirSync, rmdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { readProc } from './cpu.js';
+import { readProc } from './cpu.ts';
 
 /** Linux's control groups: version 1 has a tree for each controller, version 2 one for all. */
 const [V1, V2] = ['/sys/fs/cgroup/cpu', '/sys/fs/cgroup'];

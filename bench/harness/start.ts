@@ -1,14 +1,14 @@
-import { SqsConnection } from '../client/sqs.js';
-import { fauxqs, fauxqsLaunch } from '../server/fauxqs.js';
-import { polymqLaunch, SERVE_ALL } from '../server/polymq.js';
-import { launch, type Launch } from '../server/server.js';
-import { compare, Skipped, type Column, type Side } from './comparison.js';
-import { wanted } from './contenders.js';
-import { timedRun } from './figures.js';
-import type { BenchOptions } from './options.js';
-import { productMain } from './paths.js';
-import { freePort, pollStart } from './process.js';
-import { BASELINE, type Measurement } from './report.js';
+import { SqsConnection } from '../client/sqs.ts';
+import { fauxqs, fauxqsLaunch } from '../server/fauxqs.ts';
+import { polymqLaunch, SERVE_ALL } from '../server/polymq.ts';
+import { launch, type Launch } from '../server/server.ts';
+import { compare, Skipped, type Column, type Side } from './comparison.ts';
+import { wanted } from './contenders.ts';
+import { timedRun } from './figures.ts';
+import type { BenchOptions } from './options.ts';
+import { productMain } from './paths.ts';
+import { freePort, pollStart } from './process.ts';
+import { BASELINE, type Measurement } from './report.ts';
 
 export const START_MEASURES = [{ id: 'start' }] as const;
 

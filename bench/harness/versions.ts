@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { REPOSITORY } from './paths.js';
+import { REPOSITORY } from './paths.ts';
 
 const used = new Map<string, string>();
 

@@ -6,13 +6,13 @@ import {
   ownerApart,
   natsCluster,
   soleOwner,
-} from '../server/cluster.js';
-import { elasticmq } from '../server/elasticmq.js';
-import { emulator } from '../server/emulator.js';
-import { bareSqs, http2Echo, httpEcho } from '../server/echo.js';
-import { fauxqs, fauxqsSqlite } from '../server/fauxqs.js';
-import { mosquitto } from '../server/mosquitto.js';
-import { nats, natsSync } from '../server/nats.js';
+} from '../server/cluster.ts';
+import { elasticmq } from '../server/elasticmq.ts';
+import { emulator } from '../server/emulator.ts';
+import { bareSqs, http2Echo, httpEcho } from '../server/echo.ts';
+import { fauxqs, fauxqsSqlite } from '../server/fauxqs.ts';
+import { mosquitto } from '../server/mosquitto.ts';
+import { nats, natsSync } from '../server/nats.ts';
 import {
   ownAmqp,
   polymqDev,
@@ -20,10 +20,10 @@ import {
   polymqTraced,
   polymqTracedContent,
   untraced,
-} from '../server/polymq.js';
-import { rabbitmq, rabbitmqStomp } from '../server/rabbitmq.js';
-import type { Contender } from '../server/server.js';
-import type { Figure } from './figures.js';
+} from '../server/polymq.ts';
+import { rabbitmq, rabbitmqStomp } from '../server/rabbitmq.ts';
+import type { Contender } from '../server/server.ts';
+import type { Figure } from './figures.ts';
 
 /** One comparison with a peer. */
 export interface Against {

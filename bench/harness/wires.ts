@@ -1,17 +1,17 @@
 // Compares servers under a load of `load/worker.ts`.
-import type { JobAnswer, LoadJob, Run } from '../load/job.js';
-import { polymq } from '../server/polymq.js';
-import { pidsOf, type Contender, type Server } from '../server/server.js';
-import { withClient, type ClientProcess } from './client-process.js';
-import type { Column } from './comparison.js';
-import { compareServers, contendersOf } from './contenders.js';
-import { FIGURES, type Figure } from './figures.js';
-import type { BenchOptions } from './options.js';
-import { benchModule, PRODUCT_FLAGS } from './paths.js';
-import { GENERATOR_CORE } from './process.js';
-import type { Measurement } from './report.js';
-import { recordPackageVersion } from './versions.js';
-import type { Against, WireMeasure } from './wire-measures.js';
+import type { JobAnswer, LoadJob, Run } from '../load/job.ts';
+import { polymq } from '../server/polymq.ts';
+import { pidsOf, type Contender, type Server } from '../server/server.ts';
+import { withClient, type ClientProcess } from './client-process.ts';
+import type { Column } from './comparison.ts';
+import { compareServers, contendersOf } from './contenders.ts';
+import { FIGURES, type Figure } from './figures.ts';
+import type { BenchOptions } from './options.ts';
+import { benchModule, PRODUCT_FLAGS } from './paths.ts';
+import { GENERATOR_CORE } from './process.ts';
+import type { Measurement } from './report.ts';
+import { recordPackageVersion } from './versions.ts';
+import type { Against, WireMeasure } from './wire-measures.ts';
 
 /** A drain is abandoned after this time. A peer's is cut short, because its rate shows early and only Polymq is checked for lost messages. */
 const DRAIN_SECONDS_MAX = { polymq: 20, peer: 6, quickPeer: 2 };
@@ -27,7 +27,7 @@ export function measureWire(wire: WireMeasure, options: BenchOptions): Promise<M
   const contenders = [...contendersOf(ours, peers, options), ...(variant ? [variant.contender] : [])];
   const worker = {
     command: process.execPath,
-    args: [...PRODUCT_FLAGS, benchModule('load/worker.js')],
+    args: [...PRODUCT_FLAGS, benchModule('load/worker.ts')],
     // A cluster shares all cores with its client.
     core: ours.isCluster === true ? undefined : GENERATOR_CORE,
   };

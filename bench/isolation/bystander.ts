@@ -1,7 +1,7 @@
 // The well-behaved clients: parts of the soak test's load, in a process of their own.
-import type { Ports } from '../server/server.js';
-import { Load } from '../soak/load.js';
-import { PROTOCOLS } from '../soak/protocols.js';
+import type { Ports } from '../server/server.ts';
+import { Load } from '../soak/load.ts';
+import { PROTOCOLS } from '../soak/protocols.ts';
 
 export interface BystanderOptions {
   readonly ports: Ports;

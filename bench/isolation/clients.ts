@@ -1,7 +1,7 @@
 // What the misbehaving clients share.
-import type { Client, Protocol } from '../../test/support/uniform-clients/client.js';
-import { RawStomp } from '../../test/support/protocol-helpers/raw-stomp.js';
-import type { Scene } from './case.js';
+import type { Client, Protocol } from '../../test/support/uniform-clients/client.ts';
+import { RawStomp } from '../../test/support/protocol-helpers/raw-stomp.ts';
+import type { Scene } from './case.ts';
 
 export function times<T>(count: number, make: (index: number) => T): T[] {
   return Array.from({ length: count }, (_, index) => make(index));

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BystanderReport } from './bystander.js';
-import type { Case, Scene } from './case.js';
-import { COUNTED_BYTES_MAX, KEPT_BYTES_MAX, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN_MS_MAX } from './limits.js';
-import type { ProbeReport, Stage } from './stage.js';
+import type { BystanderReport } from './bystander.ts';
+import type { Case, Scene } from './case.ts';
+import { COUNTED_BYTES_MAX, KEPT_BYTES_MAX, MIB, P99_MS_MAX, RSS_BYTES_MAX, TURN_MS_MAX } from './limits.ts';
+import type { ProbeReport, Stage } from './stage.ts';
 
 const REPEAT_MS = 3000;
 /** For the compilation of the code that the bystander uses. */

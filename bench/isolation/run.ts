@@ -1,10 +1,10 @@
 import { parseArgs } from 'node:util';
-import { caseName, type Case } from './case.js';
-import { CASES } from './cases/index.js';
-import { MIB, TURN_MS_MAX } from './limits.js';
-import { measure, missedLimits, type Result } from './measure.js';
-import { formatCallTree } from './profile.js';
-import { Stage, type StageOptions } from './stage.js';
+import { caseName, type Case } from './case.ts';
+import { CASES } from './cases/index.ts';
+import { MIB, TURN_MS_MAX } from './limits.ts';
+import { measure, missedLimits, type Result } from './measure.ts';
+import { formatCallTree } from './profile.ts';
+import { Stage, type StageOptions } from './stage.ts';
 
 const HELP = `npm run bench:isolation -- [options]
 

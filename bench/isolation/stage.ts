@@ -1,14 +1,14 @@
 import type { Profiler } from 'node:inspector';
 import { setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import type { BrokerNode } from '../../test/support/deployments/deployment.js';
-import { Program } from '../../test/support/deployments/program.js';
-import { SingleProcess } from '../../test/support/deployments/single-process.js';
-import { PRODUCT_FLAGS, productMain } from '../harness/paths.js';
-import { reserveCoreForEventLoop } from '../harness/process.js';
-import type { BystanderOptions, BystanderReport } from './bystander.js';
-import type { Protocol } from './case.js';
-import { MIB, RSS_BYTES_MAX } from './limits.js';
+import type { BrokerNode } from '../../test/support/deployments/deployment.ts';
+import { Program } from '../../test/support/deployments/program.ts';
+import { SingleProcess } from '../../test/support/deployments/single-process.ts';
+import { PRODUCT_FLAGS, productMain } from '../harness/paths.ts';
+import { reserveCoreForEventLoop } from '../harness/process.ts';
+import type { BystanderOptions, BystanderReport } from './bystander.ts';
+import type { Protocol } from './case.ts';
+import { MIB, RSS_BYTES_MAX } from './limits.ts';
 
 const BYSTANDER_NICENESS = -10;
 
@@ -71,7 +71,7 @@ export class Stage {
       rate: isSmall ? 0.05 : 0.5,
     };
     const module = fileURLToPath(new URL('bystander.ts', import.meta.url));
-    const command = [process.execPath, '--import', 'tsx', module, JSON.stringify(options)];
+    const command = [process.execPath, module, JSON.stringify(options)];
     this.#bystander = new Program('bystander', command);
     this.#bystander.hasChannel = true;
     this.#bystander.start();

@@ -1,10 +1,10 @@
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { processSeconds } from '../harness/cpu.js';
-import { Child } from '../harness/process.js';
-import type { Server } from '../server/server.js';
-import { createTopic } from './light-client.js';
+import { processSeconds } from '../harness/cpu.ts';
+import { Child } from '../harness/process.ts';
+import type { Server } from '../server/server.ts';
+import { createTopic } from './light-client.ts';
 
 const TOPICS = 10;
 const PARTITIONS_PER_TOPIC = 300;

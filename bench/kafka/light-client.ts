@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import kafkajs, { type Admin, type Kafka } from 'kafkajs';
-import { recordPackageVersion } from '../harness/versions.js';
-import { USER } from '../production/shape.js';
-import { certificateFiles } from '../server/certificate.js';
-import type { Server } from '../server/server.js';
+import { recordPackageVersion } from '../harness/versions.ts';
+import { USER } from '../production/shape.ts';
+import { certificateFiles } from '../server/certificate.ts';
+import type { Server } from '../server/server.ts';
 
 /** A server that is starting is asked again at once, for a minute. A growing pause would count as its start time. */
 const RETRY = { initialRetryTime: 20, maxRetryTime: 20, factor: 0, multiplier: 1, retries: 3000 };

@@ -1,18 +1,18 @@
-import { BODY_BYTES } from '../client/body.js';
-import type { Column } from '../harness/comparison.js';
-import { compareServers, contendersOf, wanted } from '../harness/contenders.js';
-import { FIGURES } from '../harness/figures.js';
-import type { BenchOptions } from '../harness/options.js';
-import { syncWorkFolders } from '../harness/paths.js';
-import type { Measurement } from '../harness/report.js';
-import type { Run } from '../load/job.js';
-import { securedPolymq } from '../production/polymq.js';
-import { PREFIX, USER } from '../production/shape.js';
-import { kafka, securedKafka } from '../server/kafka.js';
-import { polymqKafka } from '../server/polymq.js';
-import type { Contender, Server } from '../server/server.js';
-import { deleteTopic, kafkaPortOf } from './light-client.js';
-import { consume, produce, WARM_UP_SECONDS, withTools, type Load } from './tools.js';
+import { BODY_BYTES } from '../client/body.ts';
+import type { Column } from '../harness/comparison.ts';
+import { compareServers, contendersOf, wanted } from '../harness/contenders.ts';
+import { FIGURES } from '../harness/figures.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { syncWorkFolders } from '../harness/paths.ts';
+import type { Measurement } from '../harness/report.ts';
+import type { Run } from '../load/job.ts';
+import { securedPolymq } from '../production/polymq.ts';
+import { PREFIX, USER } from '../production/shape.ts';
+import { kafka, securedKafka } from '../server/kafka.ts';
+import { polymqKafka } from '../server/polymq.ts';
+import type { Contender, Server } from '../server/server.ts';
+import { deleteTopic, kafkaPortOf } from './light-client.ts';
+import { consume, produce, WARM_UP_SECONDS, withTools, type Load } from './tools.ts';
 
 const kafkaSync: Contender = { ...kafka, name: 'kafka-sync' };
 

@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { javaTools, withClient, type ClientProcess } from '../harness/client-process.js';
-import { processSeconds } from '../harness/cpu.js';
-import { GENERATOR_CORE } from '../harness/process.js';
-import { phaseBetween, readUsage, type Phase } from '../load/job.js';
-import { USER } from '../production/shape.js';
-import { certificateFiles } from '../server/certificate.js';
-import { kafkaFlags, PLAIN_LOGIN } from '../server/kafka.js';
-import type { Server } from '../server/server.js';
-import { addressOf, createTopic, kafkaPortOf, storedRecords } from './light-client.js';
-import { consumedPerSecond, producedPerSecond } from './tools-output.js';
+import { javaTools, withClient, type ClientProcess } from '../harness/client-process.ts';
+import { processSeconds } from '../harness/cpu.ts';
+import { GENERATOR_CORE } from '../harness/process.ts';
+import { phaseBetween, readUsage, type Phase } from '../load/job.ts';
+import { USER } from '../production/shape.ts';
+import { certificateFiles } from '../server/certificate.ts';
+import { kafkaFlags, PLAIN_LOGIN } from '../server/kafka.ts';
+import type { Server } from '../server/server.ts';
+import { addressOf, createTopic, kafkaPortOf, storedRecords } from './light-client.ts';
+import { consumedPerSecond, producedPerSecond } from './tools-output.ts';
 
 /** For each server. The JVM of Kafka's tools compiles on the core that it runs on. */
 export const WARM_UP_SECONDS = 20;

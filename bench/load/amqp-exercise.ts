@@ -1,8 +1,8 @@
-import { AmqpConnection, type AmqpHandlers } from '../client/amqp.js';
-import type { PublishTemplate } from '../client/amqp-frames.js';
-import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
-import type { Ledger } from '../client/ledger.js';
-import { expect, sleep, waitUntil } from './job.js';
+import { AmqpConnection, type AmqpHandlers } from '../client/amqp.ts';
+import type { PublishTemplate } from '../client/amqp-frames.ts';
+import { BODY_BYTES, readSequence, writeSequence } from '../client/body.ts';
+import type { Ledger } from '../client/ledger.ts';
+import { expect, sleep, waitUntil } from './job.ts';
 
 const UNCONFIRMED_MAX = 1000;
 const PREFETCH = 500;

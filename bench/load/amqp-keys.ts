@@ -1,8 +1,8 @@
-import { publishTemplate } from '../client/amqp-frames.js';
-import { bodyText } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { Exercise } from './amqp-exercise.js';
-import { phase, type Run, type RunContext } from './job.js';
+import { publishTemplate } from '../client/amqp-frames.ts';
+import { bodyText } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { Exercise } from './amqp-exercise.ts';
+import { phase, type Run, type RunContext } from './job.ts';
 
 const KEYS = 100_000;
 const EXCHANGE = 'amq.fanout';

@@ -1,10 +1,10 @@
-import type { AmqpConnection } from '../client/amqp.js';
-import { publishTemplate, type PublishTemplate } from '../client/amqp-frames.js';
-import { bodyText } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { publishThenConsume } from './amqp.js';
-import { Exercise } from './amqp-exercise.js';
-import { sleep, type Load } from './job.js';
+import type { AmqpConnection } from '../client/amqp.ts';
+import { publishTemplate, type PublishTemplate } from '../client/amqp-frames.ts';
+import { bodyText } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { publishThenConsume } from './amqp.ts';
+import { Exercise } from './amqp-exercise.ts';
+import { sleep, type Load } from './job.ts';
 
 const QUEUES = 10;
 const TOPIC_BINDINGS = 10_000;

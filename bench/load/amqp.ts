@@ -1,10 +1,10 @@
-import { publishTemplate, type PublishTemplate } from '../client/amqp-frames.js';
-import { inTurn, type BodyKind } from '../client/bodies.js';
-import { bodyText } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { Exercise } from './amqp-exercise.js';
-import { paced, phase, type Load, type LoadJob, type Run, type RunContext } from './job.js';
-import { latencies } from './sqs.js';
+import { publishTemplate, type PublishTemplate } from '../client/amqp-frames.ts';
+import { inTurn, type BodyKind } from '../client/bodies.ts';
+import { bodyText } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { Exercise } from './amqp-exercise.ts';
+import { paced, phase, type Load, type LoadJob, type Run, type RunContext } from './job.ts';
+import { latencies } from './sqs.ts';
 
 const LATENCY_PER_SECOND = 200;
 

@@ -1,7 +1,7 @@
-import type { WireAttach, WireClient, WireFrame } from '../../test/support/protocol-helpers/amqp10-wire.js';
-import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { waitUntil } from './job.js';
+import type { WireAttach, WireClient, WireFrame } from '../../test/support/protocol-helpers/amqp10-wire.ts';
+import { BODY_BYTES, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { waitUntil } from './job.ts';
 
 /** The windows of the AMQP 0-9-1 load. */
 const UNCONFIRMED_MAX = 1000;

@@ -1,9 +1,9 @@
-import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { LinkClient, plainLogin } from '../../test/support/protocol-helpers/amqp10-links.js';
-import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
-import { bodyText } from '../client/body.js';
-import { Exercise, type Habits } from './amqp10-exercise.js';
-import { expect, phase, type Load } from './job.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.ts';
+import { LinkClient, plainLogin } from '../../test/support/protocol-helpers/amqp10-links.ts';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.ts';
+import { bodyText } from '../client/body.ts';
+import { Exercise, type Habits } from './amqp10-exercise.ts';
+import { expect, phase, type Load } from './job.ts';
 
 const LOGIN = plainLogin('guest', 'guest');
 const MESSAGE = encodeMessage({

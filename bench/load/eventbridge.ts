@@ -1,9 +1,9 @@
-import { bodyText, SEQUENCE_DIGITS } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { SendTemplate, type SqsConnection } from '../client/sqs.js';
-import { expect, phase, type Load } from './job.js';
-import { BATCH_MAX, first, openAll, signAhead, takeNumbers } from './sqs.js';
-import { drainCopies, type SqsQueue } from './sqs-drain.js';
+import { bodyText, SEQUENCE_DIGITS } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { SendTemplate, type SqsConnection } from '../client/sqs.ts';
+import { expect, phase, type Load } from './job.ts';
+import { BATCH_MAX, first, openAll, signAhead, takeNumbers } from './sqs.ts';
+import { drainCopies, type SqsQueue } from './sqs-drain.ts';
 
 const CONNECTIONS = 16;
 const RULES = 1_000;

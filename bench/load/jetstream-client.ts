@@ -1,8 +1,8 @@
-import { inTurn } from '../client/bodies.js';
-import { readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { phase, waitUntil, type Load } from './job.js';
-import { PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
+import { inTurn } from '../client/bodies.ts';
+import { readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { phase, waitUntil, type Load } from './job.ts';
+import { PENDING_MAX, PUBLISHES_OPEN } from './nats.ts';
 
 /** A work queue with three replicas as an application has it: NATS's own client publishes, and consumes with an acknowledgement of each. */
 export const jetStreamClientBoth: Load = async ({ job, label }) => {

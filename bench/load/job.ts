@@ -1,6 +1,6 @@
-import type { LedgerCounts } from '../client/ledger.js';
-import { machineSeconds, processSeconds } from '../harness/cpu.js';
-import { sum } from '../harness/stats.js';
+import type { LedgerCounts } from '../client/ledger.ts';
+import { machineSeconds, processSeconds } from '../harness/cpu.ts';
+import { sum } from '../harness/stats.ts';
 
 /** One turn of one server. */
 export interface LoadJob {

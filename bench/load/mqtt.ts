@@ -1,8 +1,8 @@
 import { generate } from 'mqtt-packet';
-import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { connectMqtt } from '../client/mqtt.js';
-import { expect, phase, waitUntil, type Load } from './job.js';
+import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { connectMqtt } from '../client/mqtt.ts';
+import { expect, phase, waitUntil, type Load } from './job.ts';
 
 /** The publisher stays at most this many messages ahead of its acknowledgements and of its subscribers. */
 const AHEAD_MAX = 1000;

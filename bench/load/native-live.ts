@@ -1,8 +1,8 @@
-import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { eventTemplate, NativeConnection, requestTemplate } from '../client/native.js';
-import { expect, paced, phase, waitUntil, type Load, type LoadJob } from './job.js';
-import { latencies } from './sqs.js';
+import { BODY_BYTES, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { eventTemplate, NativeConnection, requestTemplate } from '../client/native.ts';
+import { expect, paced, phase, waitUntil, type Load, type LoadJob } from './job.ts';
+import { latencies } from './sqs.ts';
 
 const SUBSCRIBERS = 10;
 /** How many events the slowest subscriber may lag. Plain events are not confirmed, so the sender paces itself by this. */

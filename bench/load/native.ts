@@ -1,14 +1,14 @@
-import { inTurn, type BodyKind } from '../client/bodies.js';
-import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
-import type { GrpcCall } from '../client/http2.js';
-import { Ledger } from '../client/ledger.js';
+import { inTurn, type BodyKind } from '../client/bodies.ts';
+import { BODY_BYTES, readSequence, writeSequence } from '../client/body.ts';
+import type { GrpcCall } from '../client/http2.ts';
+import { Ledger } from '../client/ledger.ts';
 import {
   NativeConnection,
   queueMessageTemplate,
   upstreamRequest,
   type Downstream,
   type MessageTemplate,
-} from '../client/native.js';
+} from '../client/native.ts';
 import {
   expect,
   paced,
@@ -19,8 +19,8 @@ import {
   type LoadJob,
   type Run,
   type RunContext,
-} from './job.js';
-import { latencies } from './sqs.js';
+} from './job.ts';
+import { latencies } from './sqs.ts';
 
 const REQUESTS_OPEN = 64;
 /** The same number of messages in flight, in batches of 100. */

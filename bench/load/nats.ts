@@ -1,7 +1,7 @@
-import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { isRefusal, NatsConnection } from '../client/nats.js';
-import { phase, sleep, waitUntil, type Load, type LoadJob, type RunContext } from './job.js';
+import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { isRefusal, NatsConnection } from '../client/nats.ts';
+import { phase, sleep, waitUntil, type Load, type LoadJob, type RunContext } from './job.ts';
 
 /** Publishes without an answer, and deliveries without an acknowledgement. */
 export const PUBLISHES_OPEN = 1000;

@@ -1,7 +1,7 @@
-import { Ledger } from '../client/ledger.js';
-import { pubsubPublishTemplate, type PubSubConnection } from '../client/pubsub.js';
-import { phase, together, waitUntil, type Load, type LoadJob, type Phase, type Run } from './job.js';
-import { create, openAll, pick, publishOnce, Puller, remove, type Names } from './pubsub.js';
+import { Ledger } from '../client/ledger.ts';
+import { pubsubPublishTemplate, type PubSubConnection } from '../client/pubsub.ts';
+import { phase, together, waitUntil, type Load, type LoadJob, type Phase, type Run } from './job.ts';
+import { create, openAll, pick, publishOnce, Puller, remove, type Names } from './pubsub.ts';
 
 const BATCH = 100;
 const CALLS_OPEN = 8;

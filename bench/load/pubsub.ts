@@ -1,13 +1,13 @@
-import { BODY_BYTES, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
+import { BODY_BYTES, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
 import {
   PubSubConnection,
   pubsubPublishTemplate,
   type PublishTemplate,
   type PullStream,
-} from '../client/pubsub.js';
-import { expect, paced, phase, sleep, waitUntil, type Load, type Run, type RunContext } from './job.js';
-import { latencies } from './sqs.js';
+} from '../client/pubsub.ts';
+import { expect, paced, phase, sleep, waitUntil, type Load, type Run, type RunContext } from './job.ts';
+import { latencies } from './sqs.ts';
 
 const CONNECTIONS = 2;
 const CALLS_OPEN = 32;

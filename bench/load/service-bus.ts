@@ -1,9 +1,9 @@
-import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.js';
-import { bodyText } from '../client/body.js';
-import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.js';
-import { Exercise, type Habits } from './amqp10-exercise.js';
-import { expect, phase, type Load } from './job.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.ts';
+import { WireClient } from '../../test/support/protocol-helpers/amqp10-wire.ts';
+import { bodyText } from '../client/body.ts';
+import { completionOf, manageEntity, PEEK_LOCK } from '../client/service-bus.ts';
+import { Exercise, type Habits } from './amqp10-exercise.ts';
+import { expect, phase, type Load } from './job.ts';
 
 const MESSAGE = encodeMessage({ body: { kind: 'data', data: [Buffer.from(bodyText())] } });
 const HABITS: Habits = { messageOf: () => Buffer.from(MESSAGE), receiver: PEEK_LOCK, completionOf };

@@ -1,9 +1,9 @@
-import { BODY_BYTES, readSequence, SEQUENCE_DIGITS } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { snsPublishTemplate, type SqsConnection } from '../client/sqs.js';
-import { expect, phase, type Load, type RunContext } from './job.js';
-import { BATCH_MAX, first, openAll, signAhead, takeNumbers } from './sqs.js';
-import { drainCopies, sqsQueue, type SqsQueue } from './sqs-drain.js';
+import { BODY_BYTES, readSequence, SEQUENCE_DIGITS } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { snsPublishTemplate, type SqsConnection } from '../client/sqs.ts';
+import { expect, phase, type Load, type RunContext } from './job.ts';
+import { BATCH_MAX, first, openAll, signAhead, takeNumbers } from './sqs.ts';
+import { drainCopies, sqsQueue, type SqsQueue } from './sqs-drain.ts';
 
 const CONNECTIONS = 16;
 const QUEUES = 3;

@@ -1,8 +1,8 @@
-import { Ledger } from '../client/ledger.js';
-import type { SqsConnection } from '../client/sqs.js';
-import { phase, together, type Load, type LoadJob, type Phase } from './job.js';
-import { BATCH_MAX, first, openAll, sendAll, sqsSenders } from './sqs.js';
-import { Drain, sqsQueue, type SqsQueue } from './sqs-drain.js';
+import { Ledger } from '../client/ledger.ts';
+import type { SqsConnection } from '../client/sqs.ts';
+import { phase, together, type Load, type LoadJob, type Phase } from './job.ts';
+import { BATCH_MAX, first, openAll, sendAll, sqsSenders } from './sqs.ts';
+import { Drain, sqsQueue, type SqsQueue } from './sqs-drain.ts';
 
 const CONNECTIONS = 16;
 /** Few enough that it does not matter how a server keeps a backlog. */

@@ -1,7 +1,7 @@
-import { BODY_BYTES, SEQUENCE_DIGITS } from '../client/body.js';
-import type { Ledger } from '../client/ledger.js';
-import { md5, type SqsBatchAnswer, type SqsConnection, type SqsReceived } from '../client/sqs.js';
-import { expect, phase, type LoadJob, type Phase } from './job.js';
+import { BODY_BYTES, SEQUENCE_DIGITS } from '../client/body.ts';
+import type { Ledger } from '../client/ledger.ts';
+import { md5, type SqsBatchAnswer, type SqsConnection, type SqsReceived } from '../client/sqs.ts';
+import { expect, phase, type LoadJob, type Phase } from './job.ts';
 
 const RECEIVE_MAX = 10;
 

@@ -1,7 +1,7 @@
-import { BODY_BYTES } from '../client/body.js';
-import { Http1Connection } from '../client/http1.js';
-import { Ledger } from '../client/ledger.js';
-import { SIGNATURE_CHARS } from '../client/sigv4.js';
+import { BODY_BYTES } from '../client/body.ts';
+import { Http1Connection } from '../client/http1.ts';
+import { Ledger } from '../client/ledger.ts';
+import { SIGNATURE_CHARS } from '../client/sigv4.ts';
 import {
   md5,
   SqsConnection,
@@ -11,8 +11,8 @@ import {
   type SendTemplate,
   type SqsBatchAnswer,
   type SqsSent,
-} from '../client/sqs.js';
-import { percentile } from '../harness/stats.js';
+} from '../client/sqs.ts';
+import { percentile } from '../harness/stats.ts';
 import {
   expect,
   paced,
@@ -22,8 +22,8 @@ import {
   type LoadJob,
   type Run,
   type RunContext,
-} from './job.js';
-import { Drain, receiveAndDelete, sqsQueue, type SqsQueue } from './sqs-drain.js';
+} from './job.ts';
+import { Drain, receiveAndDelete, sqsQueue, type SqsQueue } from './sqs-drain.ts';
 
 /** With one request on each, this many connections keep a core busy while the server waits for the disk. */
 const CONNECTIONS_ONE_BY_ONE = 64;

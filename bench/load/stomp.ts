@@ -1,7 +1,7 @@
-import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { Inbox, openSocket, TurnWriter } from '../client/socket.js';
-import { expect, phase, waitUntil, type Load } from './job.js';
+import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { Inbox, openSocket, TurnWriter } from '../client/socket.ts';
+import { expect, phase, waitUntil, type Load } from './job.ts';
 
 /** The windows of the AMQP 0-9-1 load. */
 const UNCONFIRMED_MAX = 1000;

@@ -1,25 +1,25 @@
 // The process that generates load. Each line of its input is a job, which it answers with a line of JSON.
 import { createInterface } from 'node:readline';
-import { END_OF_ANSWER } from '../harness/client-process.js';
-import { loadOfRound } from '../real/round.js';
-import { amqpKeys } from './amqp-keys.js';
-import { amqpBoth, amqpFlood, amqpLatency, amqpPublishThenConsume, amqpTransient } from './amqp.js';
-import { amqpFanOut, amqpTopic } from './amqp-routes.js';
-import { jetStreamClientBoth } from './jetstream-client.js';
-import type { JobAnswer, Load, LoadJob } from './job.js';
-import { mqttLoad } from './mqtt.js';
-import { natsBoth, natsBothR3, natsPublish, PENDING_MAX, PUBLISHES_OPEN } from './nats.js';
-import { nativeEvents, nativeRequests } from './native-live.js';
-import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './native.js';
-import { pubsubDeep, pubsubShallow } from './pubsub-backlog.js';
-import { http2Echo, pubsubLatency, pubsubPublish1, pubsubPublish100 } from './pubsub.js';
-import { amqp10Both } from './amqp10.js';
-import { serviceBusBoth } from './service-bus.js';
-import { eventBridgePut10 } from './eventbridge.js';
-import { snsPublish10, snsRaw10 } from './sns.js';
-import { sqsDeep, sqsShallow } from './sqs-backlog.js';
-import { BATCH_MAX, httpEcho, sqsLatency, sqsSend1, sqsSend10, sqsSendOnly } from './sqs.js';
-import { stompBoth } from './stomp.js';
+import { END_OF_ANSWER } from '../harness/client-process.ts';
+import { loadOfRound } from '../real/round.ts';
+import { amqpKeys } from './amqp-keys.ts';
+import { amqpBoth, amqpFlood, amqpLatency, amqpPublishThenConsume, amqpTransient } from './amqp.ts';
+import { amqpFanOut, amqpTopic } from './amqp-routes.ts';
+import { jetStreamClientBoth } from './jetstream-client.ts';
+import type { JobAnswer, Load, LoadJob } from './job.ts';
+import { mqttLoad } from './mqtt.ts';
+import { natsBoth, natsBothR3, natsPublish, PENDING_MAX, PUBLISHES_OPEN } from './nats.ts';
+import { nativeEvents, nativeRequests } from './native-live.ts';
+import { nativeBoth, nativeLatency, nativeUpstream, nativeUpstream100 } from './native.ts';
+import { pubsubDeep, pubsubShallow } from './pubsub-backlog.ts';
+import { http2Echo, pubsubLatency, pubsubPublish1, pubsubPublish100 } from './pubsub.ts';
+import { amqp10Both } from './amqp10.ts';
+import { serviceBusBoth } from './service-bus.ts';
+import { eventBridgePut10 } from './eventbridge.ts';
+import { snsPublish10, snsRaw10 } from './sns.ts';
+import { sqsDeep, sqsShallow } from './sqs-backlog.ts';
+import { BATCH_MAX, httpEcho, sqsLatency, sqsSend1, sqsSend10, sqsSendOnly } from './sqs.ts';
+import { stompBoth } from './stomp.ts';
 
 /** The windows of the AMQP and JetStream loads. Their consumers keep receiving while they acknowledge, hence two downstreams. */
 const PEERS_WINDOWS = { sent: PUBLISHES_OPEN, received: PENDING_MAX, downstreams: 2 };
@@ -37,12 +37,12 @@ const LOADS: Readonly<Record<string, Load>> = {
   'amqp-publish': amqpPublishThenConsume,
   'amqp-topic': amqpTopic,
   'amqp-transient': amqpTransient,
-  'amqplib-one-at-a-time': async (context) => (await import('../real/amqplib.js')).oneAtATime(context),
+  'amqplib-one-at-a-time': async (context) => (await import('../real/amqplib.ts')).oneAtATime(context),
   'amqplib-one-at-a-time-both-ways': async (context) =>
-    (await import('../real/amqplib.js')).oneAtATimeBothWays(context),
-  'amqplib-six-queues': async (context) => (await import('../real/amqplib.js')).sixQueues(context),
-  'aws-sdk': loadOfRound(() => import('../real/aws-sdk.js')),
-  'google-client': loadOfRound(() => import('../real/google-client.js')),
+    (await import('../real/amqplib.ts')).oneAtATimeBothWays(context),
+  'amqplib-six-queues': async (context) => (await import('../real/amqplib.ts')).sixQueues(context),
+  'aws-sdk': loadOfRound(() => import('../real/aws-sdk.ts')),
+  'google-client': loadOfRound(() => import('../real/google-client.ts')),
   'http-echo': httpEcho,
   'http2-echo': http2Echo,
   'jetstream-client-both': jetStreamClientBoth,
@@ -66,7 +66,7 @@ const LOADS: Readonly<Record<string, Load>> = {
   'pubsub-publish100': pubsubPublish100,
   'pubsub-shallow': pubsubShallow,
   'service-bus-both': serviceBusBoth,
-  'service-bus-sdk': loadOfRound(() => import('../real/service-bus-sdk.js')),
+  'service-bus-sdk': loadOfRound(() => import('../real/service-bus-sdk.ts')),
   'stomp-both': stompBoth,
   'sns-publish10': snsPublish10,
   'sns-raw10': snsRaw10,

@@ -1,11 +1,11 @@
 // Fills a log through the core, which is much faster than any protocol, and then waits to be killed.
-import { SystemClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { channelOf } from '../../src/connectors/kafka/topics/names.js';
-import { NO_PRODUCER } from '../../src/core/batch-types.js';
-import { openBroker } from '../../src/core/broker.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { openDiskJournal } from '../../src/journal/disk/index.js';
+import { SystemClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { channelOf } from '../../src/connectors/kafka/topics/names.ts';
+import { NO_PRODUCER } from '../../src/core/batch-types.ts';
+import { openBroker } from '../../src/core/broker.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { openDiskJournal } from '../../src/journal/disk/index.ts';
 
 /** Every run leaves this many events after its last checkpoint, so that restarts replay the same amount. */
 const REPLAYED_EVENTS = 400_000;

@@ -2,15 +2,15 @@ import { execFile } from 'node:child_process';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { processSeconds, residentMiB } from '../harness/cpu.js';
-import type { BenchOptions } from '../harness/options.js';
-import { benchModule, PRODUCT_FLAGS, productMain } from '../harness/paths.js';
-import { Child } from '../harness/process.js';
-import type { Row } from '../harness/report.js';
-import { median } from '../harness/stats.js';
-import { createTopic, storedRecords, whileProducing } from '../kafka/light-client.js';
-import { KAFKA_SETTINGS, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
-import type { Launch } from '../server/server.js';
+import { processSeconds, residentMiB } from '../harness/cpu.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { benchModule, PRODUCT_FLAGS, productMain } from '../harness/paths.ts';
+import { Child } from '../harness/process.ts';
+import type { Row } from '../harness/report.ts';
+import { median } from '../harness/stats.ts';
+import { createTopic, storedRecords, whileProducing } from '../kafka/light-client.ts';
+import { KAFKA_SETTINGS, polymqLaunch, SERVE_ALL } from '../server/polymq.ts';
+import type { Launch } from '../server/server.ts';
 
 type Kind = 'kafka' | 'events';
 
@@ -126,7 +126,7 @@ async function untilKilled(
 }
 
 async function fill(store: string, kind: Kind, events: number) {
-  const args = [...PRODUCT_FLAGS, benchModule('logs/fill.js'), store, kind, NAME, String(events)];
+  const args = [...PRODUCT_FLAGS, benchModule('logs/fill.ts'), store, kind, NAME, String(events)];
   const child = new Child({ command: process.execPath, args });
   try {
     await child.says(/^filled$/m, FILL_SECONDS_MAX);

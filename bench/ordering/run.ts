@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import type { Message } from '@google-cloud/pubsub';
-import { connectClients } from '../../test/clients/gcp/clients.js';
-import { emulatorJar, startEmulator } from '../../test/clients/gcp/emulator.js';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { spawnBroker } from '../../test/support/broker/process.js';
+import { connectClients } from '../../test/clients/gcp/clients.ts';
+import { emulatorJar, startEmulator } from '../../test/clients/gcp/emulator.ts';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { spawnBroker } from '../../test/support/broker/process.ts';
 
 /** Times 10,000 messages of one ordering key through Google's Node client, on Polymq and on Google's emulator in turn. */
 

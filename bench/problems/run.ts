@@ -1,14 +1,14 @@
 // Measures what the search for problems costs. See "Search for problems" in bench/README.md.
 import { parseArgs } from 'node:util';
-import { ManualClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { openBroker } from '../../src/core/broker.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { MessageEvents } from '../../src/core/ports/observer.js';
-import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
-import { INTERVAL_MS } from '../../src/ops/problems/monitor.js';
-import { QueueRounds } from '../../src/ops/problems/queue-rounds.js';
-import { cpuMs, longestTurn } from '../scrape/turns.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { openBroker } from '../../src/core/broker.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { MessageEvents } from '../../src/core/ports/observer.ts';
+import { MemoryJournal } from '../../src/journal/memory/memory-journal.ts';
+import { INTERVAL_MS } from '../../src/ops/problems/monitor.ts';
+import { QueueRounds } from '../../src/ops/problems/queue-rounds.ts';
+import { cpuMs, longestTurn } from '../scrape/turns.ts';
 
 const CORE_SHARE_MAX = 0.02;
 const TURN_MS_MAX = 100;

@@ -1,6 +1,6 @@
-import { Ledger, type LedgerCounts } from '../client/ledger.js';
-import { percentile } from '../harness/stats.js';
-import { paced, sleep, waitUntil } from '../load/job.js';
+import { Ledger, type LedgerCounts } from '../client/ledger.ts';
+import { percentile } from '../harness/stats.ts';
+import { paced, sleep, waitUntil } from '../load/job.ts';
 import {
   FIXED_RATE,
   PREFIX,
@@ -10,7 +10,7 @@ import {
   type Protocol,
   type Publisher,
   type Receiver,
-} from './shape.js';
+} from './shape.ts';
 
 export const NAMES: readonly string[] = Array.from({ length: QUEUES }, (_, at) => `${PREFIX}${String(at)}`);
 

@@ -1,16 +1,16 @@
-import type { Column } from '../harness/comparison.js';
-import { contendersOf } from '../harness/contenders.js';
-import { FIGURES } from '../harness/figures.js';
-import type { BenchOptions } from '../harness/options.js';
-import { type Measurement } from '../harness/report.js';
-import type { RealMeasure } from '../real/measures.js';
-import { securedKafka } from '../server/kafka.js';
-import { securedMosquitto } from '../server/mosquitto.js';
-import { securedRabbitmq } from '../server/rabbitmq.js';
-import type { Contender } from '../server/server.js';
-import { securedPolymq } from './polymq.js';
-import { FIXED_RATE, MQTT_ROOT, PREFIX, USER } from './shape.js';
-import { compareInShape, PHASES, type Shape } from './turns.js';
+import type { Column } from '../harness/comparison.ts';
+import { contendersOf } from '../harness/contenders.ts';
+import { FIGURES } from '../harness/figures.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { type Measurement } from '../harness/report.ts';
+import type { RealMeasure } from '../real/measures.ts';
+import { securedKafka } from '../server/kafka.ts';
+import { securedMosquitto } from '../server/mosquitto.ts';
+import { securedRabbitmq } from '../server/rabbitmq.ts';
+import type { Contender } from '../server/server.ts';
+import { securedPolymq } from './polymq.ts';
+import { FIXED_RATE, MQTT_ROOT, PREFIX, USER } from './shape.ts';
+import { compareInShape, PHASES, type Shape } from './turns.ts';
 
 interface Workload extends Pick<Shape, 'protocol' | 'listener'> {
   readonly title: string;

@@ -1,8 +1,8 @@
-import { productMain } from '../harness/paths.js';
-import { certificateFiles } from '../server/certificate.js';
-import { KAFKA_SETTINGS, polymq, polymqLaunch, SERVE_ALL } from '../server/polymq.js';
-import { launch, type Contender } from '../server/server.js';
-import { CLIENTS, MQTT_ROOT, PREFIX, USER } from './shape.js';
+import { productMain } from '../harness/paths.ts';
+import { certificateFiles } from '../server/certificate.ts';
+import { KAFKA_SETTINGS, polymq, polymqLaunch, SERVE_ALL } from '../server/polymq.ts';
+import { launch, type Contender } from '../server/server.ts';
+import { CLIENTS, MQTT_ROOT, PREFIX, USER } from './shape.ts';
 
 const CHANNELS = ['amqp.default.', 'sqs.', 'gcp.', 'gcp.sub.', 'kafka.', 'kafka.~group.'].map(
   (kind) => `${kind}${PREFIX}*`,

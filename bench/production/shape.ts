@@ -1,6 +1,6 @@
 // What the rows in the shape of production have in common, and what each protocol adds.
 import type { SecureContext } from 'node:tls';
-import { ACCESS_KEY, SECRET_KEY } from '../client/sigv4.js';
+import { ACCESS_KEY, SECRET_KEY } from '../client/sigv4.ts';
 
 /** Each queue or topic has one publisher and one consumer, each on a connection of its own. */
 export const QUEUES = 500;

@@ -1,18 +1,18 @@
 // Compares servers under the clients of `worker.ts`.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { withClient, type ClientProcess } from '../harness/client-process.js';
-import type { Column } from '../harness/comparison.js';
-import { compareServers } from '../harness/contenders.js';
-import { withPeakMemory } from '../harness/cpu.js';
-import type { BenchOptions } from '../harness/options.js';
-import { benchModule, PRODUCT_FLAGS, syncWorkFolders } from '../harness/paths.js';
-import { Child, GENERATOR_CORE } from '../harness/process.js';
-import type { Measurement } from '../harness/report.js';
-import type { Phase, Run } from '../load/job.js';
-import { certificateFiles } from '../server/certificate.js';
-import type { Contender, Server } from '../server/server.js';
-import type { Answers, ProtocolName, Step } from './worker.js';
+import { withClient, type ClientProcess } from '../harness/client-process.ts';
+import type { Column } from '../harness/comparison.ts';
+import { compareServers } from '../harness/contenders.ts';
+import { withPeakMemory } from '../harness/cpu.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { benchModule, PRODUCT_FLAGS, syncWorkFolders } from '../harness/paths.ts';
+import { Child, GENERATOR_CORE } from '../harness/process.ts';
+import type { Measurement } from '../harness/report.ts';
+import type { Phase, Run } from '../load/job.ts';
+import { certificateFiles } from '../server/certificate.ts';
+import type { Contender, Server } from '../server/server.ts';
+import type { Answers, ProtocolName, Step } from './worker.ts';
 
 /** The phases of a turn with traffic, by their position in its run. */
 export const PHASES = { fullRate: 0, fixedRate: 1 } as const;
@@ -89,7 +89,7 @@ export function compareInShape(shape: Shape, options: BenchOptions): Promise<Mea
 }
 
 function withWorker<T>(work: (client: ClientProcess) => Promise<T>): Promise<T> {
-  const args = [...PRODUCT_FLAGS, benchModule('production/worker.js')];
+  const args = [...PRODUCT_FLAGS, benchModule('production/worker.ts')];
   return withClient({ command: process.execPath, args, core: GENERATOR_CORE }, work);
 }
 

@@ -2,17 +2,17 @@
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { createSecureContext } from 'node:tls';
-import type { LedgerCounts } from '../client/ledger.js';
-import { END_OF_ANSWER } from '../harness/client-process.js';
-import { cpuByThread } from '../harness/cpu.js';
-import { phase, type Phase } from '../load/job.js';
-import { Fleet, NAMES } from './fleet.js';
-import { amqp } from './protocols/amqp.js';
-import { kafka } from './protocols/kafka.js';
-import { mqtt } from './protocols/mqtt.js';
-import { pubsub } from './protocols/pubsub.js';
-import { sqs } from './protocols/sqs.js';
-import { CLIENTS, type Endpoint } from './shape.js';
+import type { LedgerCounts } from '../client/ledger.ts';
+import { END_OF_ANSWER } from '../harness/client-process.ts';
+import { cpuByThread } from '../harness/cpu.ts';
+import { phase, type Phase } from '../load/job.ts';
+import { Fleet, NAMES } from './fleet.ts';
+import { amqp } from './protocols/amqp.ts';
+import { kafka } from './protocols/kafka.ts';
+import { mqtt } from './protocols/mqtt.ts';
+import { pubsub } from './protocols/pubsub.ts';
+import { sqs } from './protocols/sqs.ts';
+import { CLIENTS, type Endpoint } from './shape.ts';
 
 const DRAIN_SECONDS_MAX = 30;
 const PROTOCOLS = { amqp, kafka, mqtt, pubsub, sqs };

@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ClientProcess } from '../harness/client-process.js';
-import { residentMiB } from '../harness/cpu.js';
-import type { BenchOptions } from '../harness/options.js';
-import { withoutPinning } from '../harness/process.js';
-import type { Measurement, Row } from '../harness/report.js';
-import { polymq } from '../server/polymq.js';
-import { rabbitmq } from '../server/rabbitmq.js';
-import { comparePerfTest, deleteQueues, perfTestProcess, runPerfTest, type Scenario } from './perftest.js';
+import { ClientProcess } from '../harness/client-process.ts';
+import { residentMiB } from '../harness/cpu.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { withoutPinning } from '../harness/process.ts';
+import type { Measurement, Row } from '../harness/report.ts';
+import { polymq } from '../server/polymq.ts';
+import { rabbitmq } from '../server/rabbitmq.ts';
+import { comparePerfTest, deleteQueues, perfTestProcess, runPerfTest, type Scenario } from './perftest.ts';
 
 const EQUAL_RATE = 5000;
 const BACKLOG_MESSAGES = 300_000;

@@ -1,8 +1,8 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
-import { inTurn } from '../client/bodies.js';
-import { SEQUENCE_DIGITS } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { percentile } from '../harness/stats.js';
+import { inTurn } from '../client/bodies.ts';
+import { SEQUENCE_DIGITS } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { percentile } from '../harness/stats.ts';
 import {
   phase,
   waitUntil,
@@ -11,7 +11,7 @@ import {
   type Phase,
   type Run,
   type RunContext,
-} from '../load/job.js';
+} from '../load/job.ts';
 
 const QUEUES = 6;
 const UNCONFIRMED = 100;

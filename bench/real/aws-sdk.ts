@@ -1,5 +1,5 @@
 import { SQS } from '@aws-sdk/client-sqs';
-import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.js';
+import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.ts';
 
 const CONCURRENT_CALLS = 16;
 const BATCH = 10;

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { publishTemplate } from '../client/amqp-frames.js';
-import { AmqpConnection } from '../client/amqp.js';
-import { bodyText, readSequence, writeSequence } from '../client/body.js';
-import { residentMiB } from '../harness/cpu.js';
-import type { BenchOptions } from '../harness/options.js';
-import type { Row } from '../harness/report.js';
-import { wanted } from '../harness/contenders.js';
-import { polymq } from '../server/polymq.js';
-import { rabbitmq } from '../server/rabbitmq.js';
-import type { Contender, Server } from '../server/server.js';
+import { publishTemplate } from '../client/amqp-frames.ts';
+import { AmqpConnection } from '../client/amqp.ts';
+import { bodyText, readSequence, writeSequence } from '../client/body.ts';
+import { residentMiB } from '../harness/cpu.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import type { Row } from '../harness/report.ts';
+import { wanted } from '../harness/contenders.ts';
+import { polymq } from '../server/polymq.ts';
+import { rabbitmq } from '../server/rabbitmq.ts';
+import type { Contender, Server } from '../server/server.ts';
 
 const QUEUE = 'deep';
 const BODY_BYTES = 100;

@@ -1,5 +1,5 @@
 import { PubSub, type Message } from '@google-cloud/pubsub';
-import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.js';
+import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.ts';
 
 const MESSAGES = 12_000;
 /** Publishing goes on while earlier batches are under way, as in an application with a steady stream. */

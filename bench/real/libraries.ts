@@ -1,10 +1,10 @@
-import type { WireMeasure } from '../harness/wire-measures.js';
-import { threeHosts } from '../server/cluster.js';
-import { elasticmq } from '../server/elasticmq.js';
-import { emulator } from '../server/emulator.js';
-import { fauxqs } from '../server/fauxqs.js';
-import { polymqDev } from '../server/polymq.js';
-import { rabbitmq, rabbitmqCluster } from '../server/rabbitmq.js';
+import type { WireMeasure } from '../harness/wire-measures.ts';
+import { threeHosts } from '../server/cluster.ts';
+import { elasticmq } from '../server/elasticmq.ts';
+import { emulator } from '../server/emulator.ts';
+import { fauxqs } from '../server/fauxqs.ts';
+import { polymqDev } from '../server/polymq.ts';
+import { rabbitmq, rabbitmqCluster } from '../server/rabbitmq.ts';
 
 const AMQPLIB = { library: 'amqplib', wire: 'amqp', slow: true } as const;
 const ONE_AT_A_TIME = { ...AMQPLIB, load: 'amqplib-one-at-a-time', figures: ['p50', 'p99'] } as const;

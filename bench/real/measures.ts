@@ -1,8 +1,8 @@
-import type { BenchOptions } from '../harness/options.js';
-import { reasonOf, type Measurement } from '../harness/report.js';
-import { measureDrainedMemory, measurePerfTest, measureUnpinned } from './amqp.js';
-import { compareDeepQueues, measureDeepQueue } from './deep-queue.js';
-import { measureLongLog } from '../logs/long-logs.js';
+import type { BenchOptions } from '../harness/options.ts';
+import { reasonOf, type Measurement } from '../harness/report.ts';
+import { measureDrainedMemory, measurePerfTest, measureUnpinned } from './amqp.ts';
+import { compareDeepQueues, measureDeepQueue } from './deep-queue.ts';
+import { measureLongLog } from '../logs/long-logs.ts';
 
 export interface RealMeasure {
   readonly id: string;

@@ -1,19 +1,19 @@
-import { AmqpConnection } from '../client/amqp.js';
-import { BODY_BYTES } from '../client/body.js';
-import { javaTools, withClient, type ClientProcess } from '../harness/client-process.js';
-import type { Column } from '../harness/comparison.js';
-import { compareServers, contendersOf } from '../harness/contenders.js';
-import { processSeconds, withPeakMemory } from '../harness/cpu.js';
-import { FIGURES, type Figure } from '../harness/figures.js';
-import { mavenClassPath } from '../harness/install.js';
-import type { BenchOptions } from '../harness/options.js';
-import { GENERATOR_CORE, type SpawnOptions } from '../harness/process.js';
-import type { Measurement } from '../harness/report.js';
-import { sum } from '../harness/stats.js';
-import { recordVersion } from '../harness/versions.js';
-import { phaseBetween, readUsage, type Phase, type Reading, type Run } from '../load/job.js';
-import { pidsOf, type Contender, type Server } from '../server/server.js';
-import { latencyPercentile, parseInterval, type Interval } from './perftest-output.js';
+import { AmqpConnection } from '../client/amqp.ts';
+import { BODY_BYTES } from '../client/body.ts';
+import { javaTools, withClient, type ClientProcess } from '../harness/client-process.ts';
+import type { Column } from '../harness/comparison.ts';
+import { compareServers, contendersOf } from '../harness/contenders.ts';
+import { processSeconds, withPeakMemory } from '../harness/cpu.ts';
+import { FIGURES, type Figure } from '../harness/figures.ts';
+import { mavenClassPath } from '../harness/install.ts';
+import type { BenchOptions } from '../harness/options.ts';
+import { GENERATOR_CORE, type SpawnOptions } from '../harness/process.ts';
+import type { Measurement } from '../harness/report.ts';
+import { sum } from '../harness/stats.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { phaseBetween, readUsage, type Phase, type Reading, type Run } from '../load/job.ts';
+import { pidsOf, type Contender, type Server } from '../server/server.ts';
+import { latencyPercentile, parseInterval, type Interval } from './perftest-output.ts';
 
 const VERSION = '2.22.1';
 /** For each server. PerfTest's JVM compiles on the core that it runs on. */

@@ -1,6 +1,6 @@
-import { bodyText, SEQUENCE_DIGITS } from '../client/body.js';
-import { Ledger } from '../client/ledger.js';
-import { phase, type Load, type Phase } from '../load/job.js';
+import { bodyText, SEQUENCE_DIGITS } from '../client/body.ts';
+import { Ledger } from '../client/ledger.ts';
+import { phase, type Load, type Phase } from '../load/job.ts';
 
 /** A consumer gives up when nothing arrives for this long. What is missing then counts as lost. */
 export const SILENCE_MS_MAX = 15_000;

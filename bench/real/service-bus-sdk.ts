@@ -1,6 +1,6 @@
 import { ServiceBusClient } from '@azure/service-bus';
-import { manageEntity } from '../client/service-bus.js';
-import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.js';
+import { manageEntity } from '../client/service-bus.ts';
+import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.ts';
 
 const CONCURRENT_CALLS = 16;
 const BATCH = 100;

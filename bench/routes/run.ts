@@ -2,11 +2,11 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect, type ConfirmChannel } from 'amqplib';
-import { withSpareCoreForCompiler } from '../harness/process.js';
-import { polymq } from '../server/polymq.js';
-import { rabbitmqShovel } from '../server/rabbitmq.js';
-import type { Contender, Ports } from '../server/server.js';
-import { fillAmqp, fillKafka, fillMqtt, type Backlog } from './backlogs.js';
+import { withSpareCoreForCompiler } from '../harness/process.ts';
+import { polymq } from '../server/polymq.ts';
+import { rabbitmqShovel } from '../server/rabbitmq.ts';
+import type { Contender, Ports } from '../server/server.ts';
+import { fillAmqp, fillKafka, fillMqtt, type Backlog } from './backlogs.ts';
 
 const { values: flags } = parseArgs({
   options: {

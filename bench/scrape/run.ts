@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
-import type * as Polymq from '../../src/app/index.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { longestTurn } from './turns.js';
+import type * as Polymq from '../../src/app/index.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { longestTurn } from './turns.ts';
 
 const HOLD_MS_MAX = 50;
 const BATCH = 500;

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { constants, openSync, writev } from 'node:fs';
 import { createServer, type Socket } from 'node:net';
-import { growWithUse } from '../../src/app/process/v8-settings.js';
+import { growWithUse } from '../../src/app/process/v8-settings.ts';
 
 /*
  * The least that a signed, durable send costs on Node.js: a read, the four hashes of a signature, the MD5 of each body, a synced append of the

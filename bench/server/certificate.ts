@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { productMain, workFolder } from '../harness/paths.js';
+import { productMain, workFolder } from '../harness/paths.ts';
 
 /** The paths of PEM files. */
 export interface CertificateFiles {

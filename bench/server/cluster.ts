@@ -1,9 +1,9 @@
-import { partitionsFor } from '../../src/cluster/partitions/counts.js';
-import { startNats } from '../cluster/nats-servers.js';
-import { startCluster, type Cluster, type Shape } from '../cluster/nodes.js';
-import { nats as singleNats } from './nats.js';
-import { polymq } from './polymq.js';
-import type { Contender } from './server.js';
+import { partitionsFor } from '../../src/cluster/partitions/counts.ts';
+import { startNats } from '../cluster/nats-servers.ts';
+import { startCluster, type Cluster, type Shape } from '../cluster/nodes.ts';
+import { nats as singleNats } from './nats.ts';
+import { polymq } from './polymq.ts';
+import type { Contender } from './server.ts';
 
 /** The nodes compile their code and grow their heaps on the cores that also run the load. */
 const WARM_UP_SECONDS = 50;

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureInstalled, mavenClassPath, mavenPackage } from '../harness/install.js';
-import { workFolder } from '../harness/paths.js';
-import { freePort, SERVER_CORE } from '../harness/process.js';
-import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender, type Server } from './server.js';
+import { ensureInstalled, mavenClassPath, mavenPackage } from '../harness/install.ts';
+import { workFolder } from '../harness/paths.ts';
+import { freePort, SERVER_CORE } from '../harness/process.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { launch, type Contender, type Server } from './server.ts';
 
 const VERSION = '1.7.1';
 const ARTIFACT = `org.elasticmq:elasticmq-server_2.13:${VERSION}`;

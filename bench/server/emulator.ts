@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { findProgram, freePort, listening, SERVER_CORE } from '../harness/process.js';
-import { workFolder } from '../harness/paths.js';
-import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender, type Server } from './server.js';
+import { findProgram, freePort, listening, SERVER_CORE } from '../harness/process.ts';
+import { workFolder } from '../harness/paths.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { launch, type Contender, type Server } from './server.ts';
 
 /** Google's Pub/Sub emulator keeps messages in memory. Google ships it only with gcloud, so the benchmark cannot install it. */
 export const emulator: Contender = {

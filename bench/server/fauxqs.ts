@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.js';
-import { workFolder } from '../harness/paths.js';
-import { freePort, listening, SERVER_CORE } from '../harness/process.js';
-import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender, type Launch } from './server.js';
+import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.ts';
+import { workFolder } from '../harness/paths.ts';
+import { freePort, listening, SERVER_CORE } from '../harness/process.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { launch, type Contender, type Launch } from './server.ts';
 
 const VERSION = '2.8.0';
 

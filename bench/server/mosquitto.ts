@@ -3,11 +3,11 @@ import { pbkdf2Sync, randomBytes } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
-import { REPOSITORY, workFolder } from '../harness/paths.js';
-import { freePort, listening, SERVER_CORE } from '../harness/process.js';
-import { recordVersion } from '../harness/versions.js';
-import { certificateFiles } from './certificate.js';
-import { launch, type Contender, type Server, type User } from './server.js';
+import { REPOSITORY, workFolder } from '../harness/paths.ts';
+import { freePort, listening, SERVER_CORE } from '../harness/process.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { certificateFiles } from './certificate.ts';
+import { launch, type Contender, type Server, type User } from './server.ts';
 
 /** Debian's, or else the one that `npm run test:setup` installs. */
 const PROGRAM = ['/usr/sbin/mosquitto', join(REPOSITORY, '.cache/mosquitto/sbin/mosquitto')].find(existsSync);

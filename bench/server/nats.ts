@@ -1,11 +1,11 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.js';
-import { REPOSITORY, workFolder } from '../harness/paths.js';
-import { freePort, SERVER_CORE } from '../harness/process.js';
-import { recordVersion } from '../harness/versions.js';
-import { launch, type Contender } from './server.js';
+import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.ts';
+import { REPOSITORY, workFolder } from '../harness/paths.ts';
+import { freePort, SERVER_CORE } from '../harness/process.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { launch, type Contender } from './server.ts';
 
 const VERSION = '2.15.3';
 /** `npm run test:setup` builds this file. A copy saves compiling the same version again. */

@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { ACCESS_KEY, SECRET_KEY } from '../client/sigv4.js';
-import { SERVER_CORE, type Child } from '../harness/process.js';
-import { PRODUCT_FLAGS, productMain, workFolder } from '../harness/paths.js';
-import { launch, type Contender, type Launch, type Ports } from './server.js';
+import { ACCESS_KEY, SECRET_KEY } from '../client/sigv4.ts';
+import { SERVER_CORE, type Child } from '../harness/process.ts';
+import { PRODUCT_FLAGS, productMain, workFolder } from '../harness/paths.ts';
+import { launch, type Contender, type Launch, type Ports } from './server.ts';
 
 type Settings = Readonly<Record<string, string>>;
 

@@ -1,13 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, readdirSync, realpathSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { AmqpConnection } from '../client/amqp.js';
-import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.js';
-import { REPOSITORY, workFolder } from '../harness/paths.js';
-import { freePort, listening, SERVER_CORE } from '../harness/process.js';
-import { recordVersion } from '../harness/versions.js';
-import { certificateFiles } from './certificate.js';
-import { launch, type Contender, type Server, type User } from './server.js';
+import { AmqpConnection } from '../client/amqp.ts';
+import { ensureInstalled, folderOf, runInstaller, type Package } from '../harness/install.ts';
+import { REPOSITORY, workFolder } from '../harness/paths.ts';
+import { freePort, listening, SERVER_CORE } from '../harness/process.ts';
+import { recordVersion } from '../harness/versions.ts';
+import { certificateFiles } from './certificate.ts';
+import { launch, type Contender, type Server, type User } from './server.ts';
 
 const VERSION = '4.2.5';
 const ERLANG_VERSION = '27.3.4';

@@ -1,6 +1,6 @@
 import { rmSync } from 'node:fs';
-import { listenersOf, requireLoopback } from '../harness/loopback.js';
-import { Child, type SpawnOptions } from '../harness/process.js';
+import { listenersOf, requireLoopback } from '../harness/loopback.ts';
+import { Child, type SpawnOptions } from '../harness/process.ts';
 
 /** Port by listener: `aws`, `gcp`, `amqp`, `native-grpc`. */
 export type Ports = Readonly<Record<string, number>>;

@@ -1,6 +1,6 @@
-import type { Consumer, Delivery, Message } from '../../test/support/uniform-clients/client.js';
-import { History } from '../../test/support/history/history.js';
-import { BODY_BYTES } from '../client/body.js';
+import type { Consumer, Delivery, Message } from '../../test/support/uniform-clients/client.ts';
+import { History } from '../../test/support/history/history.ts';
+import { BODY_BYTES } from '../client/body.ts';
 
 /** A consumer returns one message in so many once, and never accepts one in so many. Together they stay below the p99. */
 const RETRY_EVERY = 500;

@@ -1,7 +1,7 @@
 import { request as plainRequest, type IncomingMessage } from 'node:http';
 import { request as tlsRequest } from 'node:https';
 import { text } from 'node:stream/consumers';
-import type { Endpoint } from '../../test/support/uniform-clients/client.js';
+import type { Endpoint } from '../../test/support/uniform-clients/client.ts';
 
 const ERROR_CHARS_MAX = 300;
 

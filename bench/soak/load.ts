@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../test/support/uniform-clients/client.js';
-import { Flow } from './flow.js';
+import type { Endpoint } from '../../test/support/uniform-clients/client.ts';
+import { Flow } from './flow.ts';
 
 const TICK_MS = 20;
 /** A task skips its turn while this many of its calls are unanswered. */

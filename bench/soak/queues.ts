@@ -1,8 +1,8 @@
 // The load that any client of the rig can make.
-import type { Client, Consumer, Message, Protocol } from '../../test/support/uniform-clients/client.js';
-import { bodyText } from '../client/body.js';
-import type { Flow, Role } from './flow.js';
-import type { Load } from './load.js';
+import type { Client, Consumer, Message, Protocol } from '../../test/support/uniform-clients/client.ts';
+import { bodyText } from '../client/body.ts';
+import type { Flow, Role } from './flow.ts';
+import type { Load } from './load.ts';
 
 export const PREFETCH = 200;
 export const WAIT_MS = 20_000;

@@ -1,7 +1,7 @@
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { processSeconds, residentMiB } from '../harness/cpu.js';
-import type { Load } from './load.js';
+import { processSeconds, residentMiB } from '../harness/cpu.ts';
+import type { Load } from './load.ts';
 
 const MIB = 2 ** 20;
 

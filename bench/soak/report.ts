@@ -1,6 +1,6 @@
-import type { Load } from './load.js';
-import type { Minute, Sample } from './recorder.js';
-import { MINUTES_MIN, TOLERANCES, trend, type Tolerance } from './verdict.js';
+import type { Load } from './load.ts';
+import type { Minute, Sample } from './recorder.ts';
+import { MINUTES_MIN, TOLERANCES, trend, type Tolerance } from './verdict.ts';
 
 /** Most of it is Node.js and the compiled code of all protocols, which no drain returns. */
 const DRAINED_MIB_MAX = 200;

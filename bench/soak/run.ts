@@ -3,19 +3,19 @@ import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import type { Json } from '../../src/ops/api/responses/json.js';
-import type { Program } from '../../test/support/deployments/program.js';
-import { SingleProcess } from '../../test/support/deployments/single-process.js';
-import { listenersOf, requireLoopback } from '../harness/loopback.js';
-import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.js';
-import { reserveCoreForEventLoop } from '../harness/process.js';
-import { askHttp } from './http.js';
-import { Load } from './load.js';
-import { PROTOCOLS } from './protocols.js';
-import { Recorder } from './recorder.js';
-import { checks, minuteLine, type Check } from './report.js';
-import { secure } from './secured.js';
-import { MINUTES_MIN } from './verdict.js';
+import type { Json } from '../../src/ops/api/responses/json.ts';
+import type { Program } from '../../test/support/deployments/program.ts';
+import { SingleProcess } from '../../test/support/deployments/single-process.ts';
+import { listenersOf, requireLoopback } from '../harness/loopback.ts';
+import { PRODUCT_FLAGS, productMain, RESULTS, workFolder } from '../harness/paths.ts';
+import { reserveCoreForEventLoop } from '../harness/process.ts';
+import { askHttp } from './http.ts';
+import { Load } from './load.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { Recorder } from './recorder.ts';
+import { checks, minuteLine, type Check } from './report.ts';
+import { secure } from './secured.ts';
+import { MINUTES_MIN } from './verdict.ts';
 
 const HELP = `npm run bench:soak -- [options]
 

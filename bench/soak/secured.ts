@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readLogin } from '../../test/support/deployments/host-node.js';
-import type { Environment } from '../../test/support/deployments/program.js';
-import type { Endpoint } from '../../test/support/uniform-clients/client.js';
+import { readLogin } from '../../test/support/deployments/host-node.ts';
+import type { Environment } from '../../test/support/deployments/program.ts';
+import type { Endpoint } from '../../test/support/uniform-clients/client.ts';
 
 interface Secured {
   readonly settings: Environment;

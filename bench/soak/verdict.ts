@@ -1,4 +1,4 @@
-import { median } from '../harness/stats.js';
+import { median } from '../harness/stats.ts';
 
 /** Heaps grow to their working size, and the five-minute deduplication window of FIFO queues fills. */
 const WARM_UP_MINUTES = 10;

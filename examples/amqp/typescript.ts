@@ -1,4 +1,4 @@
-// RabbitMQ's usual client for Node.js, unchanged. Run: npx tsx examples/amqp/typescript.ts
+// RabbitMQ's usual client for Node.js, unchanged. Run: node examples/amqp/typescript.ts
 import { connect } from 'amqplib';
 
 const connection = await connect(process.env['AMQP_URL'] ?? 'amqp://guest:guest@127.0.0.1:5672');

@@ -1,4 +1,4 @@
-// The native API with the published client for Node.js. Run: npx tsx examples/native/typescript.ts
+// The native API with the published client for Node.js. Run: node examples/native/typescript.ts
 import { QueuesClient } from 'kubemq-js';
 
 const client = new QueuesClient({

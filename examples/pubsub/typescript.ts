@@ -1,4 +1,4 @@
-// Pub/Sub with Google's own client: PUBSUB_EMULATOR_HOST is all it needs. Run: npx tsx examples/pubsub/typescript.ts
+// Pub/Sub with Google's own client: PUBSUB_EMULATOR_HOST is all it needs. Run: node examples/pubsub/typescript.ts
 process.env['PUBSUB_EMULATOR_HOST'] ??= '127.0.0.1:8085';
 const { PubSub } = await import('@google-cloud/pubsub');
 

@@ -1,4 +1,4 @@
-// SQS and SNS with Amazon's own SDK: only the endpoint differs. Run: npx tsx examples/sqs-sns/typescript.ts
+// SQS and SNS with Amazon's own SDK: only the endpoint differs. Run: node examples/sqs-sns/typescript.ts
 import { CreateTopicCommand, PublishCommand, SNSClient, SubscribeCommand } from '@aws-sdk/client-sns';
 import {
   CreateQueueCommand,

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import { javaWithKafka } from '../../test/support/harness/foreign.js';
-import { KAFKA_JARS } from '../../test/support/harness/sdks.js';
+import { javaWithKafka } from '../../test/support/harness/foreign.ts';
+import { KAFKA_JARS } from '../../test/support/harness/sdks.ts';
 
 export interface FieldDefinition {
   readonly name: string;

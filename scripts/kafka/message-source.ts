@@ -1,4 +1,4 @@
-import { versionRange, type FieldDefinition, type MessageDefinition } from './definitions.js';
+import { versionRange, type FieldDefinition, type MessageDefinition } from './definitions.ts';
 
 const TYPESCRIPT_TYPES: Readonly<Record<string, string>> = {
   bool: 'boolean',

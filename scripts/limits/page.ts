@@ -9,10 +9,10 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatted } from '../formatted.js';
-import { SETTINGS } from '../../src/app/settings.js';
-import { QUEUE_ATTRIBUTES } from '../../src/connectors/aws/config/queue-attribute-table.js';
-import { readConstant, readSources, type Sources } from './constants.js';
+import { formatted } from '../formatted.ts';
+import { SETTINGS } from '../../src/app/settings.ts';
+import { QUEUE_ATTRIBUTES } from '../../src/connectors/aws/config/queue-attribute-table.ts';
+import { readConstant, readSources, type Sources } from './constants.ts';
 
 export const LIMITS_PAGE_FILE = join(import.meta.dirname, '../../docs/limits.md');
 

@@ -4,7 +4,7 @@ import { connect, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connectAsync } from 'mqtt';
 import { generate } from 'mqtt-packet';
-import { withBroker, type Result, type Suite } from './suite.js';
+import { withBroker, type Result, type Suite } from './suite.ts';
 
 type Step =
   | { readonly type: 'send' | 'recv'; readonly payload: string }

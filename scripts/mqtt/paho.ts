@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { withBroker, type Result, type Suite } from './suite.js';
+import { withBroker, type Result, type Suite } from './suite.ts';
 
 const FILES = { 'client_test.py': 'V311', 'client_test5.py': 'V5' };
 const FILE_MS_MAX = 300_000;

@@ -1,5 +1,5 @@
 import { connectAsync } from 'mqtt';
-import { startHostedBroker } from '../../src/app/testing/hosted-broker.js';
+import { startHostedBroker } from '../../src/app/testing/hosted-broker.ts';
 
 export interface Result {
   readonly test: string;

@@ -1,8 +1,8 @@
-import { clusterQuery } from '../../src/ops/api/admin.js';
-import { readRequest } from '../../src/ops/api/broker/backups.js';
-import { listQuery } from '../../src/ops/api/broker/connections.js';
-import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/requests/limits.js';
-import { fromShape, query, type Topic } from './schema.js';
+import { clusterQuery } from '../../src/ops/api/admin.ts';
+import { readRequest } from '../../src/ops/api/broker/backups.ts';
+import { listQuery } from '../../src/ops/api/broker/connections.ts';
+import { BACKUP_IDLE_MS, BACKUP_READ_BYTES_MAX } from '../../src/ops/api/requests/limits.ts';
+import { fromShape, query, type Topic } from './schema.ts';
 
 const READINESS_RESPONSES = { 200: ['Ready.', 'Readiness'], 503: ['Not ready.', 'Readiness'] } as const;
 

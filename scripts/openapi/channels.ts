@@ -1,14 +1,14 @@
-import { newAlias } from '../../src/ops/api/channels/aliases.js';
-import { listQuery } from '../../src/ops/api/channels/channels.js';
-import { attachQuery } from '../../src/ops/api/channels/attach.js';
-import { watchQuery } from '../../src/ops/api/channels/watch.js';
-import { streamQuery } from '../../src/ops/api/channels/event-streams.js';
-import { eventsQuery } from '../../src/ops/api/channels/logs.js';
-import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-json.js';
-import { settleBody } from '../../src/ops/api/queues/leases.js';
-import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.js';
-import { groupsQuery } from '../../src/ops/api/queues/groups.js';
-import { fromShape, named, query, type Topic } from './schema.js';
+import { newAlias } from '../../src/ops/api/channels/aliases.ts';
+import { listQuery } from '../../src/ops/api/channels/channels.ts';
+import { attachQuery } from '../../src/ops/api/channels/attach.ts';
+import { watchQuery } from '../../src/ops/api/channels/watch.ts';
+import { streamQuery } from '../../src/ops/api/channels/event-streams.ts';
+import { eventsQuery } from '../../src/ops/api/channels/logs.ts';
+import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-json.ts';
+import { settleBody } from '../../src/ops/api/queues/leases.ts';
+import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.ts';
+import { groupsQuery } from '../../src/ops/api/queues/groups.ts';
+import { fromShape, named, query, type Topic } from './schema.ts';
 
 const PREFIX = { prefix: 'Only names that begin with this.' };
 const DECODE = { decode: 'Add `decoded` to the messages whose bodies are compressed, wrapped or encoded.' };

@@ -1,6 +1,6 @@
 // The console imports nothing from src/, so it gets the types of the responses as a generated file.
 import type { JsonSchema } from '@valibot/to-json-schema';
-import { RESPONSE_SCHEMAS } from './schema.js';
+import { RESPONSE_SCHEMAS } from './schema.ts';
 
 export const CONSOLE_TYPES_FILE = new URL('../../web/src/api/gen/responses.ts', import.meta.url);
 

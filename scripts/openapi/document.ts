@@ -1,8 +1,8 @@
-import { VERSION } from '../../src/app/version.js';
-import { BACKUPS, BROKER, CONNECTIONS } from './broker.js';
-import { ALIASES, KUBEMQ_TOOLS, LOGS, QUEUES } from './channels.js';
-import { MESSAGES } from './messages.js';
-import { RESOURCES } from './resources.js';
+import { VERSION } from '../../src/app/version.ts';
+import { BACKUPS, BROKER, CONNECTIONS } from './broker.ts';
+import { ALIASES, KUBEMQ_TOOLS, LOGS, QUEUES } from './channels.ts';
+import { MESSAGES } from './messages.ts';
+import { RESOURCES } from './resources.ts';
 import {
   reference,
   REQUEST_SCHEMAS,
@@ -10,11 +10,11 @@ import {
   type Body,
   type Operation,
   type Schema,
-} from './schema.js';
-import { SECURITY } from './security.js';
-import { SUBJECTS } from './subjects.js';
-import { CAPTURES, TESTING } from './testing.js';
-import { TRACES } from './traces.js';
+} from './schema.ts';
+import { SECURITY } from './security.ts';
+import { SUBJECTS } from './subjects.ts';
+import { CAPTURES, TESTING } from './testing.ts';
+import { TRACES } from './traces.ts';
 
 const TOPICS = [
   BROKER,

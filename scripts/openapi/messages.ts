@@ -1,6 +1,6 @@
-import { browseQuery, deleteBody, redriveBody, searchBody } from '../../src/ops/api/messages/messages.js';
-import { publishBody } from '../../src/ops/api/messages/publish.js';
-import { fromShape, named, query, type Operation, type Topic } from './schema.js';
+import { browseQuery, deleteBody, redriveBody, searchBody } from '../../src/ops/api/messages/messages.ts';
+import { publishBody } from '../../src/ops/api/messages/publish.ts';
+import { fromShape, named, query, type Operation, type Topic } from './schema.ts';
 
 const CURSOR = { cursor: 'The `cursor` of the previous response.' };
 const FILTER = {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.js';
+import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.ts';
 import {
   cursorQuery,
   deleteQuery,
@@ -7,8 +7,8 @@ import {
   purgeBody,
   searchQuery,
   topologyQuery,
-} from '../../src/ops/api/resources/resource-routes.js';
-import { fromShape, query, type Topic } from './schema.js';
+} from '../../src/ops/api/resources/resource-routes.ts';
+import { fromShape, query, type Topic } from './schema.ts';
 
 export const RESOURCES: Topic = {
   name: 'Resources',

@@ -1,8 +1,8 @@
 // Converts Valibot schemas for the OpenAPI document: those that the routes validate requests with, and those of the responses.
 import { toJsonSchema, toJsonSchemaDefs, type JsonSchema } from '@valibot/to-json-schema';
 import type * as v from 'valibot';
-import type { ResponseName } from '../../src/ops/api/responses/json.js';
-import * as responses from '../../src/ops/api/responses/schemas.js';
+import type { ResponseName } from '../../src/ops/api/responses/json.ts';
+import * as responses from '../../src/ops/api/responses/schemas.ts';
 
 export type Schema = Readonly<Record<string, unknown>>;
 type Descriptions = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
-import { auditQuery, signInFinish, signInStart } from '../../src/ops/api/security/security.js';
-import { newUser, rightsChange, rotation } from '../../src/ops/api/security/users.js';
-import { fromShape, query, type Topic } from './schema.js';
+import { auditQuery, signInFinish, signInStart } from '../../src/ops/api/security/security.ts';
+import { newUser, rightsChange, rotation } from '../../src/ops/api/security/users.ts';
+import { fromShape, query, type Topic } from './schema.ts';
 
 export const SECURITY: Topic = {
   name: 'Security',

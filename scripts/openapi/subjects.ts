@@ -1,5 +1,5 @@
-import { subjectsQuery, versionQuery } from '../../src/ops/api/resources/subjects.js';
-import { query, type Topic } from './schema.js';
+import { subjectsQuery, versionQuery } from '../../src/ops/api/resources/subjects.ts';
+import { query, type Topic } from './schema.ts';
 
 export const SUBJECTS: Topic = {
   name: 'Schemas',

@@ -1,15 +1,15 @@
-import { captureQuery } from '../../src/ops/api/messages/captures.js';
-import { faultInput, outageRequest } from '../../src/ops/test-api/fault-api.js';
+import { captureQuery } from '../../src/ops/api/messages/captures.ts';
+import { faultInput, outageRequest } from '../../src/ops/test-api/fault-api.ts';
 import {
   clockRequest,
   idleRequest,
   noMessageRequest,
   resetRequest,
   waitRequest,
-} from '../../src/ops/test-api/requests.js';
-import { traceRequest } from '../../src/ops/test-api/trace-query.js';
-import { fromShape, query, type Topic } from './schema.js';
-import { consumerRequest } from '../../src/ops/test-api/consumer-wait.js';
+} from '../../src/ops/test-api/requests.ts';
+import { traceRequest } from '../../src/ops/test-api/trace-query.ts';
+import { fromShape, query, type Topic } from './schema.ts';
+import { consumerRequest } from '../../src/ops/test-api/consumer-wait.ts';
 
 const CHANNEL = { channel: 'A channel name or an alias, in which `*` stands for any text.' };
 const CONDITIONS = {

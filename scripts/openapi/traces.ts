@@ -1,5 +1,5 @@
-import { newRule, traceQuery } from '../../src/ops/api/messages/trace.js';
-import { fromShape, query, type Topic } from './schema.js';
+import { newRule, traceQuery } from '../../src/ops/api/messages/trace.ts';
+import { fromShape, query, type Topic } from './schema.ts';
 
 export const TRACES: Topic = {
   name: 'Traces',

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readEntries, type Entry } from './entries.js';
-import { isWindows, runtimeEntries } from './node-runtimes.js';
-import { stagePayload, type Payload } from './payload.js';
-import { MAIN, VERSION } from './stage.js';
-import type { NodeRuntime, PackageStep } from './step.js';
-import { tarGz } from './tar.js';
-import { zip } from './zip.js';
+import { readEntries, type Entry } from './entries.ts';
+import { isWindows, runtimeEntries } from './node-runtimes.ts';
+import { stagePayload, type Payload } from './payload.ts';
+import { MAIN, VERSION } from './stage.ts';
+import type { NodeRuntime, PackageStep } from './step.ts';
+import { tarGz } from './tar.ts';
+import { zip } from './zip.ts';
 
 const SHELL_LAUNCHER = `#!/bin/sh
 self=$0

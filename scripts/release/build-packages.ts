@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { PackageStep, Runtimes } from './step.js';
+import type { PackageStep, Runtimes } from './step.ts';
 
 export interface Outcome {
   readonly skipped: string[];

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
-import { ROOT } from './stage.js';
+import { ROOT } from './stage.ts';
 
 /** A file in an archive. */
 export interface Entry {

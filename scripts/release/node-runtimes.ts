@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import type { Entry } from './entries.js';
-import { nodeSupportProblem } from './node-support.js';
-import { runTool, type NodeRuntime } from './step.js';
-import { unzipFile } from './zip.js';
+import type { Entry } from './entries.ts';
+import { nodeSupportProblem } from './node-support.ts';
+import { runTool, type NodeRuntime } from './step.ts';
+import { unzipFile } from './zip.ts';
 
 /** The platforms of a release. Windows on arm64 emulates x64. */
 export const PLATFORMS = ['linux-x64', 'linux-arm64', 'darwin-x64', 'darwin-arm64', 'win32-x64'];

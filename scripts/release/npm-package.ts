@@ -1,5 +1,5 @@
-import { ROOT } from './stage.js';
-import { runTool, type PackageStep } from './step.js';
+import { ROOT } from './stage.ts';
+import { runTool, type PackageStep } from './step.ts';
 
 export const npmPackage: PackageStep = {
   name: 'npm',

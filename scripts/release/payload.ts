@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { readEntries, textEntry, type Entry } from './entries.js';
-import { runtimeEntries } from './node-runtimes.js';
-import { MAIN, stageBroker, VERSION } from './stage.js';
-import type { NodeRuntime } from './step.js';
-import { zip } from './zip.js';
+import { readEntries, textEntry, type Entry } from './entries.ts';
+import { runtimeEntries } from './node-runtimes.ts';
+import { MAIN, stageBroker, VERSION } from './stage.ts';
+import type { NodeRuntime } from './step.ts';
+import { zip } from './zip.ts';
 
 /** The broker that a package carries. The tests stage it once for all kits, and do not compress it. */
 export interface Payload {

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import type { Entry } from './entries.js';
+import type { Entry } from './entries.ts';
 
 const BLOCK_BYTES = 512;
 const NAME_BYTES_MAX = 100;

@@ -1,5 +1,5 @@
 import { crc32, deflateRawSync, inflateRawSync } from 'node:zlib';
-import type { Entry } from './entries.js';
+import type { Entry } from './entries.ts';
 
 const SIGNATURE = { localHeader: 0x04034b50, centralHeader: 0x02014b50, end: 0x06054b50 } as const;
 const FORMAT_VERSION = 20;

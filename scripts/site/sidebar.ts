@@ -1,5 +1,5 @@
 // Derives the site's sidebar from the manual's index: `##` is a part, `###` a group, and a list item a page.
-import { targetOf } from './links.js';
+import { targetOf } from './links.ts';
 
 export const INDEX = 'docs/README.md';
 

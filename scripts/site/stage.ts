@@ -1,8 +1,8 @@
 // Copies the site's pages and pictures into one folder, from which the generator builds it.
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { brokenLinks, linksOf } from './links.js';
-import { INDEX, pagesOf, parseSidebar } from './sidebar.js';
+import { brokenLinks, linksOf } from './links.ts';
+import { INDEX, pagesOf, parseSidebar } from './sidebar.ts';
 
 /** The README, everything under docs/, and the other pages that the index lists. */
 export function sitePages(root: string): string[] {

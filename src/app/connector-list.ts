@@ -1,10 +1,10 @@
-import { amqpDescriptor } from '../connectors/amqp/descriptor.js';
-import { awsDescriptor } from '../connectors/aws/descriptor.js';
-import { gcpDescriptor } from '../connectors/gcp/descriptor.js';
-import { kafkaDescriptor } from '../connectors/kafka/descriptor.js';
-import { mqttDescriptor } from '../connectors/mqtt/descriptor.js';
-import { nativeDescriptor } from '../connectors/native/descriptor.js';
-import { serviceBusDescriptor } from '../connectors/service-bus/descriptor.js';
+import { amqpDescriptor } from '../connectors/amqp/descriptor.ts';
+import { awsDescriptor } from '../connectors/aws/descriptor.ts';
+import { gcpDescriptor } from '../connectors/gcp/descriptor.ts';
+import { kafkaDescriptor } from '../connectors/kafka/descriptor.ts';
+import { mqttDescriptor } from '../connectors/mqtt/descriptor.ts';
+import { nativeDescriptor } from '../connectors/native/descriptor.ts';
+import { serviceBusDescriptor } from '../connectors/service-bus/descriptor.ts';
 
 /** All connectors, in the order in which they start. No other file outside a connector's folder imports from that folder. */
 export const CONNECTORS = [

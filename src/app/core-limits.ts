@@ -1,11 +1,11 @@
-import type { MemoryLimits } from '../base/memory/account.js';
-import { heapLimitBytes } from '../base/memory/process-limit.js';
-import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.js';
-import { selectPoints } from '../core/strict/selection.js';
-import { DESCRIPTORS } from './serving/connectors.js';
-import { withinMemory } from './process/memory-limit.js';
-import type { Config } from './settings.js';
-import { EVENT_MEMORY_BYTES } from '../core/log/event-index.js';
+import type { MemoryLimits } from '../base/memory/account.ts';
+import { heapLimitBytes } from '../base/memory/process-limit.ts';
+import { DEFAULT_CORE_LIMITS, type CoreLimits } from '../core/core-context.ts';
+import { selectPoints } from '../core/strict/selection.ts';
+import { DESCRIPTORS } from './serving/connectors.ts';
+import { withinMemory } from './process/memory-limit.ts';
+import type { Config } from './settings.ts';
+import { EVENT_MEMORY_BYTES } from '../core/log/event-index.ts';
 
 /** The share of the heap for unwritten journal data. With its reserve, it can take twice as much. */
 const BACKLOG_PART = 1 / 8;

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestAuthority, writePems } from '../../test/support/harness/certificates.js';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { startServer } from '../../test/support/broker/server.js';
-import { createMemoryJournal, type MemoryFaults } from '../journal/memory/index.js';
-import { checkHealth } from './health-check.js';
-import type { ConfigOverrides } from './read-config.js';
+import { TestAuthority, writePems } from '../../test/support/harness/certificates.ts';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { startServer } from '../../test/support/broker/server.ts';
+import { createMemoryJournal, type MemoryFaults } from '../journal/memory/index.ts';
+import { checkHealth } from './health-check.ts';
+import type { ConfigOverrides } from './read-config.ts';
 
 const folder = temporaryFolder();
 let pems: Readonly<Record<'ca' | 'cert' | 'key' | 'clientCert' | 'clientKey', string>>;

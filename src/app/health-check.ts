@@ -6,15 +6,15 @@ import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
-import { SystemClock } from '../base/clock.js';
-import { decryptKey, passphraseAt } from '../input/files/private-key.js';
-import { readPemFile } from '../input/files/read-file.js';
-import { isGiven } from '../ops/security/secret-text.js';
-import { hasTls } from '../ops/security/tls-settings.js';
-import { addSettings, configOf } from './cli/options.js';
-import type { Terminal } from './cli/terminal/output.js';
-import type { Config } from './settings.js';
-import { tlsFilesProblem } from '../input/files/key-pair.js';
+import { SystemClock } from '../base/clock.ts';
+import { decryptKey, passphraseAt } from '../input/files/private-key.ts';
+import { readPemFile } from '../input/files/read-file.ts';
+import { isGiven } from '../ops/security/secret-text.ts';
+import { hasTls } from '../ops/security/tls-settings.ts';
+import { addSettings, configOf } from './cli/options.ts';
+import type { Terminal } from './cli/terminal/output.ts';
+import type { Config } from './settings.ts';
+import { tlsFilesProblem } from '../input/files/key-pair.ts';
 
 const PROBE_PATH = '/ready/consumers';
 /** Shorter than the timeout of the image's HEALTHCHECK, so that the check reports its own reason. */

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { isolationOf } from '../ops/security/exposure.js';
-import { SECURED_SETTINGS } from './cli/security/secured-setup.js';
-import { configFrom, readConfig, type ConfigOverrides } from './read-config.js';
-import { DESCRIPTORS, valueAt } from './serving/connectors.js';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { isolationOf } from '../ops/security/exposure.ts';
+import { SECURED_SETTINGS } from './cli/security/secured-setup.ts';
+import { configFrom, readConfig, type ConfigOverrides } from './read-config.ts';
+import { DESCRIPTORS, valueAt } from './serving/connectors.ts';
 
 const THREE_WAYS_OUT = /^POLYMQ_HOST: .*`polymq secure`.*AUTHENTICATION_ENABLE=false.*`polymq dev`/;
 const mutualTls = { certData: 'certificate', keyData: 'key', caData: 'authority' };

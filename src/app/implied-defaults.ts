@@ -1,10 +1,10 @@
 // Defaults that follow from other settings: a guard that is given is turned on, and logins bring their own defaults.
-import { readValue } from '../ops/config/read-value.js';
-import { valuesSource, type Source } from '../ops/config/source.js';
-import { bindsLoopback, requiresClientCertificates } from '../ops/security/exposure.js';
-import { givenValue } from './profile.js';
-import { DESCRIPTORS } from './serving/connectors.js';
-import { SETTINGS } from './settings.js';
+import { readValue } from '../ops/config/read-value.ts';
+import { valuesSource, type Source } from '../ops/config/source.ts';
+import { bindsLoopback, requiresClientCertificates } from '../ops/security/exposure.ts';
+import { givenValue } from './profile.ts';
+import { DESCRIPTORS } from './serving/connectors.ts';
+import { SETTINGS } from './settings.ts';
 
 /** The keys of the settings of which any one turns logins on. */
 export const LOGIN_KEYS: readonly string[] = [

@@ -1,17 +1,17 @@
-import type { Clock } from '../base/clock.js';
-import type { IdSource } from '../base/ids.js';
-import type { Log } from '../base/log.js';
-import type { Address } from '../connectors/kit/connector.js';
-import type { InitScript } from '../connectors/kit/lifetime.js';
-import type { CoreLimits } from '../core/core-context.js';
-import { BrokerError } from '../core/errors.js';
-import type { Journal } from '../core/ports/journal.js';
-import type { MessageEvents } from '../core/ports/observer.js';
-import type { Phase } from '../ops/health.js';
-import type { TestApi } from '../ops/test-api/test-api.js';
-import type { ConfigWatch } from './reload/config-watch.js';
-import type { PublicBroker, PublicPlacement } from './released-names.js';
-import type { Config } from './settings.js';
+import type { Clock } from '../base/clock.ts';
+import type { IdSource } from '../base/ids.ts';
+import type { Log } from '../base/log.ts';
+import type { Address } from '../connectors/kit/connector.ts';
+import type { InitScript } from '../connectors/kit/lifetime.ts';
+import type { CoreLimits } from '../core/core-context.ts';
+import { BrokerError } from '../core/errors.ts';
+import type { Journal } from '../core/ports/journal.ts';
+import type { MessageEvents } from '../core/ports/observer.ts';
+import type { Phase } from '../ops/health.ts';
+import type { TestApi } from '../ops/test-api/test-api.ts';
+import type { ConfigWatch } from './reload/config-watch.ts';
+import type { PublicBroker, PublicPlacement } from './released-names.ts';
+import type { Config } from './settings.ts';
 
 export interface RunningBroker {
   readonly broker: PublicBroker;

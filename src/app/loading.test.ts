@@ -1,7 +1,7 @@
-import { join } from 'node:path';
-import { build, type Metafile } from 'esbuild';
+import { isAbsolute, join, relative, sep } from 'node:path';
+import { build, type ModuleInfo } from 'rolldown';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { CONNECTORS } from './connector-list.js';
+import { CONNECTORS } from './connector-list.ts';
 
 const root = join(import.meta.dirname, '../..');
 
@@ -21,20 +21,20 @@ const ENTRIES = CONNECTORS.map(({ name }) => ({
   entry: `src/connectors/${name}/protocol.ts`,
 }));
 
-let inputs: Metafile['inputs'];
+/** What each file of the program imports at once, by paths from the root. Node's own modules are left out. */
+const imports = new Map<string, readonly string[]>();
 beforeAll(async () => {
-  const { metafile } = await build({
-    absWorkingDir: root,
-    entryPoints: ['src/app/main.ts'],
-    bundle: true,
-    splitting: true,
-    format: 'esm',
+  const pathOf = (id: string): string => relative(root, id).replaceAll(sep, '/');
+  const moduleParsed = ({ id, importedIds }: ModuleInfo): void =>
+    void imports.set(pathOf(id), importedIds.filter(isAbsolute).map(pathOf));
+  await build({
+    cwd: root,
+    input: 'src/app/main.ts',
     platform: 'node',
-    outdir: 'unwritten',
     write: false,
-    metafile: true,
+    logLevel: 'silent',
+    plugins: [{ name: 'imports', moduleParsed }],
   });
-  inputs = metafile.inputs;
 });
 
 /** All files that are loaded with these: what they import, without what they would import later. */
@@ -43,11 +43,10 @@ function loadedWith(entries: readonly string[]): ReadonlySet<string> {
   const waiting = [...entries];
   for (let path = waiting.pop(); path !== undefined; path = waiting.pop()) {
     if (loaded.has(path)) continue;
-    const input = inputs[path];
-    if (input === undefined) throw new Error(`${path} is no part of the program`);
+    const imported = imports.get(path);
+    if (imported === undefined) throw new Error(`${path} is no part of the program`);
     loaded.add(path);
-    for (const one of input.imports)
-      if (one.kind !== 'dynamic-import' && one.external !== true) waiting.push(one.path);
+    waiting.push(...imported);
   }
   return loaded;
 }

@@ -1,13 +1,13 @@
 #!/usr/bin/env node
-import { SystemClock } from '../base/clock.js';
-import { StandardOutput } from './cli/terminal/standard-output.js';
-import { cacheCompiledCode } from './process/compile-cache.js';
-import './process/node-modules.js';
-import './process/v8-settings.js';
+import { SystemClock } from '../base/clock.ts';
+import { StandardOutput } from './cli/terminal/standard-output.ts';
+import { cacheCompiledCode } from './process/compile-cache.ts';
+import './process/node-modules.ts';
+import './process/v8-settings.ts';
 
 cacheCompiledCode(process.argv.slice(2));
 // Imported dynamically, so that the V8 flags are set before it loads.
-const { runProgram } = await import('./cli/program.js');
+const { runProgram } = await import('./cli/program.ts');
 const output = new StandardOutput();
 // There is nowhere to report that standard error cannot be written.
 process.stderr.on('error', () => undefined);

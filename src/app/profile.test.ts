@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { configFrom, readConfig } from './read-config.js';
+import { configFrom, readConfig } from './read-config.ts';
 
 const read = (environment: Record<string, string>, flags: Record<string, string> = {}) =>
   readConfig({ flags: new Map(Object.entries(flags)), environment, all: false });

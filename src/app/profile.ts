@@ -1,9 +1,9 @@
-import { asBoolean, asText } from '../input/files/scalars.js';
-import type { Environment } from '../input/files/variables.js';
-import type { DevVariable } from '../input/schemas/settings.js';
-import { namedValue, valuesSource, type Source } from '../ops/config/source.js';
-import { CONNECTOR_SWITCHES, SETTINGS, type Config } from './settings.js';
-import { selectPoints } from '../core/strict/selection.js';
+import { asBoolean, asText } from '../input/files/scalars.ts';
+import type { Environment } from '../input/files/variables.ts';
+import type { DevVariable } from '../input/schemas/settings.ts';
+import { namedValue, valuesSource, type Source } from '../ops/config/source.ts';
+import { CONNECTOR_SWITCHES, SETTINGS, type Config } from './settings.ts';
+import { selectPoints } from '../core/strict/selection.ts';
 
 /** The raw value of the first source that has one for the setting with this key. */
 export function givenValue(sources: readonly Source[], key: string): unknown {

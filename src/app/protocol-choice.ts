@@ -1,12 +1,12 @@
-import { settingsOf } from '../ops/config/setting.js';
+import { settingsOf } from '../ops/config/setting.ts';
 import {
   DESCRIPTORS,
   enabledConnectors,
   protocolCatalog,
   valueAt,
   type Descriptor,
-} from './serving/connectors.js';
-import type { Config } from './settings.js';
+} from './serving/connectors.ts';
+import type { Config } from './settings.ts';
 
 /** What `--only`, or the test kit's `protocols`, makes of its words. */
 interface ProtocolChoice {

@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { SystemClock } from '../base/clock.js';
-import { showConfig } from '../ops/config/show.js';
-import { runProgram } from './cli/program.js';
-import { misspeltVariables, readConfig } from './read-config.js';
-import { SETTINGS } from './settings.js';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { SystemClock } from '../base/clock.ts';
+import { showConfig } from '../ops/config/show.ts';
+import { runProgram } from './cli/program.ts';
+import { misspeltVariables, readConfig } from './read-config.ts';
+import { SETTINGS } from './settings.ts';
 
 function read(content: string | Buffer, environment: Record<string, string> = {}) {
   const folder = temporaryFolder();

@@ -1,33 +1,33 @@
-import { emptyFile, FileError, readTextFile } from '../input/files/read-file.js';
-import { asBoolean, asText } from '../input/files/scalars.js';
-import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.js';
+import { emptyFile, FileError, readTextFile } from '../input/files/read-file.ts';
+import { asBoolean, asText } from '../input/files/scalars.ts';
+import { ConfigError, loadConfig, type Loaded } from '../ops/config/load.ts';
 import {
   environmentSource,
   flagSource,
   valuesSource,
   type Shorthand,
   type Source,
-} from '../ops/config/source.js';
-import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.js';
-import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.js';
-import { withImpliedDefaults } from './implied-defaults.js';
-import type { ImportRequest } from './import/imports.js';
-import { addressDefaults } from './kubemq/addresses.js';
+} from '../ops/config/source.ts';
+import { findUnknownVariables, type UnknownVariable } from '../ops/config/unknown-variables.ts';
+import { PRIVATE_SETTINGS, privateDefaults } from './dev/private-broker.ts';
+import { withImpliedDefaults } from './implied-defaults.ts';
+import type { ImportRequest } from './import/imports.ts';
+import { addressDefaults } from './kubemq/addresses.ts';
 import {
   checkUnsupportedVariables,
   isKubemqVariable,
   kubemqAliasesOf,
   readKubemqAliases,
-} from './kubemq/read-variables.js';
-import { readMounts, volumeWarnings } from './kubemq/volume.js';
-import { valueAt, DESCRIPTORS } from './serving/connectors.js';
-import { memoryDefaults } from './process/memory-limit.js';
-import { givenValue, profileSources, withRelaxedSettings } from './profile.js';
-import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.js';
-import { disagreeingNames } from './setting-names.js';
-import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.js';
-import type { Environment } from '../input/files/variables.js';
-import { readValue } from '../ops/config/read-value.js';
+} from './kubemq/read-variables.ts';
+import { readMounts, volumeWarnings } from './kubemq/volume.ts';
+import { valueAt, DESCRIPTORS } from './serving/connectors.ts';
+import { memoryDefaults } from './process/memory-limit.ts';
+import { givenValue, profileSources, withRelaxedSettings } from './profile.ts';
+import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.ts';
+import { disagreeingNames } from './setting-names.ts';
+import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.ts';
+import type { Environment } from '../input/files/variables.ts';
+import { readValue } from '../ops/config/read-value.ts';
 
 export interface ConfigInput {
   /** Values from the command line, by setting key. */
@@ -67,7 +67,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     const name = input.file === undefined ? 'POLYMQ_CONFIG' : '--config';
     const text = readConfigFile(name, file);
     if (text.trim() === '') emptyFileProblem = emptyFile(name, file).message;
-    const { yamlSource } = await import('../ops/config/yaml-source.js');
+    const { yamlSource } = await import('../ops/config/yaml-source.ts');
     sources.push(yamlSource(file, text, SETTINGS, input.environment));
   }
   const aliases = readKubemqAliases(environment, sources);
@@ -79,7 +79,7 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     input.imports === undefined || input.imports.files.length === 0
       ? undefined
       : await (
-          await import('./import/imports.js')
+          await import('./import/imports.ts')
         ).readImports({ ...input.imports, isOn, isPrivate }, sources);
   const ownDefaults = new Map(isPrivate ? Object.entries(privateDefaults(input.standardPorts, sources)) : []);
   // The port in another tool's file must not replace a free one.

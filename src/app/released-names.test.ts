@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../core/channel-name.js';
-import { MemoryJournal } from '../journal/memory/memory-journal.js';
-import { startPolymq } from './index.js';
-import { limitsOf, publicPlacement } from './released-names.js';
-import { LOCAL_PLACEMENT } from '../core/ports/placement.js';
+import { channelName } from '../core/channel-name.ts';
+import { MemoryJournal } from '../journal/memory/memory-journal.ts';
+import { startPolymq } from './index.ts';
+import { limitsOf, publicPlacement } from './released-names.ts';
+import { LOCAL_PLACEMENT } from '../core/ports/placement.ts';
 
 it("serves a program that uses the first release's names", async () => {
   const running = await startPolymq({

@@ -1,17 +1,17 @@
-import type { CoreLimits } from '../core/core-context.js';
-import type { LiveTraffic } from '../core/live/types.js';
-import type { Journal } from '../core/ports/journal.js';
+import type { CoreLimits } from '../core/core-context.ts';
+import type { LiveTraffic } from '../core/live/types.ts';
+import type { Journal } from '../core/ports/journal.ts';
 import type {
   Consumer,
   ConsumeRequest,
   Delivery,
   DispatchMode,
   ReceiveRequest,
-} from '../core/queue-types.js';
-import type { OwnBroker } from '../core/own-broker.js';
-import type { ChannelName } from '../core/channel-name.js';
-import type { CopiesLeft } from '../core/log-types.js';
-import type { Placement, RoutingTarget } from '../core/ports/placement.js';
+} from '../core/queue-types.ts';
+import type { OwnBroker } from '../core/own-broker.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import type { CopiesLeft } from '../core/log-types.ts';
+import type { Placement, RoutingTarget } from '../core/ports/placement.ts';
 import {
   commitWithCauses,
   windowRequestWithCauses,
@@ -19,9 +19,9 @@ import {
   type FlaggedCommit,
   type FlaggedSettleRequest,
   type FlaggedWindowRequest,
-} from '../core/released-lease-ends.js';
-import type { BatchLogs } from '../core/batch-types.js';
-import type { WindowLeaseRequest } from '../core/window-types.js';
+} from '../core/released-lease-ends.ts';
+import type { BatchLogs } from '../core/batch-types.ts';
+import type { WindowLeaseRequest } from '../core/window-types.ts';
 
 type WithHandOut<Request> = Omit<Request, 'dispatchMode'> & { readonly handOut: DispatchMode };
 

@@ -1,9 +1,9 @@
 // The warnings about names of one setting that disagree.
-import { describeDisagreement, disagree } from '../ops/config/rival-names.js';
-import type { Setting } from '../ops/config/setting.js';
-import type { Source } from '../ops/config/source.js';
-import { valueAt } from './serving/connectors.js';
-import { SETTINGS, type Config } from './settings.js';
+import { describeDisagreement, disagree } from '../ops/config/rival-names.ts';
+import type { Setting } from '../ops/config/setting.ts';
+import type { Source } from '../ops/config/source.ts';
+import { valueAt } from './serving/connectors.ts';
+import { SETTINGS, type Config } from './settings.ts';
 
 /** Settings that give one thing as text and as a file. The text counts. */
 const TEXT_OR_FILE: readonly (readonly [text: string, file: string])[] = [

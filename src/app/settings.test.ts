@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatted } from '../../scripts/formatted.js';
+import { formatted } from '../../scripts/formatted.ts';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
 import { writeFileSync } from 'node:fs';
-import { ConfigError } from '../ops/config/load.js';
-import { configurationPage } from '../ops/config/page.js';
-import { showConfig } from '../ops/config/show.js';
-import { configFrom, readConfig, unknownVariables } from './read-config.js';
-import { CONNECTOR_SWITCHES, SETTINGS } from './settings.js';
+import { ConfigError } from '../ops/config/load.ts';
+import { configurationPage } from '../ops/config/page.ts';
+import { showConfig } from '../ops/config/show.ts';
+import { configFrom, readConfig, unknownVariables } from './read-config.ts';
+import { CONNECTOR_SWITCHES, SETTINGS } from './settings.ts';
 
 describe('the settings', () => {
   it('keep their released names', () => {

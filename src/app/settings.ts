@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { SettingsSchema } from '../connectors/kit/descriptor.js';
+import type { SettingsSchema } from '../connectors/kit/descriptor.ts';
 import {
   aliasesSetting,
   apiSettings,
@@ -8,25 +8,25 @@ import {
   profileSetting,
   shutdownSettings,
   storeSettings,
-} from '../ops/config/sections.js';
-import { hasInitScripts, initScriptsSettings } from '../ops/config/init-scripts.js';
-import { natsSettings } from '../ops/config/nats.js';
-import { connectionSettings, ioSettings, requestSettings } from '../ops/config/requests.js';
+} from '../ops/config/sections.ts';
+import { hasInitScripts, initScriptsSettings } from '../ops/config/init-scripts.ts';
+import { natsSettings } from '../ops/config/nats.ts';
+import { connectionSettings, ioSettings, requestSettings } from '../ops/config/requests.ts';
 import {
   authenticationSettings,
   authorizationSettings,
   securitySettings,
   authenticationProblems,
-} from '../ops/config/security.js';
-import { settingsOf } from '../ops/config/setting.js';
-import { strictPointProblems, strictSettings, testApiSettings } from '../ops/config/test-api.js';
-import { otelSettings, traceSettings } from '../ops/config/trace.js';
-import { exposureProblems } from '../ops/security/exposure.js';
-import { routesSetting } from '../ops/routes/definition.js';
-import type { CONNECTORS } from './connector-list.js';
-import { DESCRIPTORS, enabledConnectors } from './serving/connectors.js';
-import { portSettings } from './serving/listeners.js';
-import { quotaProblems, quotaSettings } from '../ops/config/quotas.js';
+} from '../ops/config/security.ts';
+import { settingsOf } from '../ops/config/setting.ts';
+import { strictPointProblems, strictSettings, testApiSettings } from '../ops/config/test-api.ts';
+import { otelSettings, traceSettings } from '../ops/config/trace.ts';
+import { exposureProblems } from '../ops/security/exposure.ts';
+import { routesSetting } from '../ops/routes/definition.ts';
+import type { CONNECTORS } from './connector-list.ts';
+import { DESCRIPTORS, enabledConnectors } from './serving/connectors.ts';
+import { portSettings } from './serving/listeners.ts';
+import { quotaProblems, quotaSettings } from '../ops/config/quotas.ts';
 
 const brokerSettings = v.object({
   profile: profileSetting,

@@ -1,27 +1,27 @@
-import { realTime } from '../base/clock.js';
-import { deferred } from '../base/deferred.js';
-import type { Address } from '../connectors/kit/connector.js';
-import { applyOrFail } from '../connectors/kit/declaration-steps.js';
-import type { InitProgress, InitScript } from '../connectors/kit/lifetime.js';
-import { openBroker, type OpenBroker } from '../core/broker.js';
-import type { Journal } from '../core/ports/journal.js';
-import type { MessageEvents } from '../core/ports/observer.js';
-import { NO_DEFINITIONS, type Definitions } from '../core/recovery/definitions.js';
-import type { StrictHit } from '../core/strict/strict-mode.js';
-import { hasInitScripts } from '../ops/config/init-scripts.js';
-import { readiness, type Phase } from '../ops/health.js';
-import type { TestApi } from '../ops/test-api/test-api.js';
-import type { Traces } from '../ops/trace/traces.js';
-import { coreLimits } from './core-limits.js';
-import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.js';
-import { isNewStore, openJournal } from './store/journal.js';
-import { hasDeclarations } from './serving/connectors.js';
-import { Lifecycle, type Stage } from './serving/lifecycle.js';
-import { withReleasedNames, type PublicBroker } from './released-names.js';
-import type { ApiSources } from './serving/api-port.js';
-import { Serving } from './serving/serving.js';
-import type { Config } from './settings.js';
-import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
+import { realTime } from '../base/clock.ts';
+import { deferred } from '../base/deferred.ts';
+import type { Address } from '../connectors/kit/connector.ts';
+import { applyOrFail } from '../connectors/kit/declaration-steps.ts';
+import type { InitProgress, InitScript } from '../connectors/kit/lifetime.ts';
+import { openBroker, type OpenBroker } from '../core/broker.ts';
+import type { Journal } from '../core/ports/journal.ts';
+import type { MessageEvents } from '../core/ports/observer.ts';
+import { NO_DEFINITIONS, type Definitions } from '../core/recovery/definitions.ts';
+import type { StrictHit } from '../core/strict/strict-mode.ts';
+import { hasInitScripts } from '../ops/config/init-scripts.ts';
+import { readiness, type Phase } from '../ops/health.ts';
+import type { TestApi } from '../ops/test-api/test-api.ts';
+import type { Traces } from '../ops/trace/traces.ts';
+import { coreLimits } from './core-limits.ts';
+import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.ts';
+import { isNewStore, openJournal } from './store/journal.ts';
+import { hasDeclarations } from './serving/connectors.ts';
+import { Lifecycle, type Stage } from './serving/lifecycle.ts';
+import { withReleasedNames, type PublicBroker } from './released-names.ts';
+import type { ApiSources } from './serving/api-port.ts';
+import { Serving } from './serving/serving.ts';
+import type { Config } from './settings.ts';
+import type { ResourceManager } from '../connectors/kit/resources/resource-manager.ts';
 
 /** The composition root for a store on disk or in memory: one broker on one journal. */
 export class SingleNodeRoot implements Instance, RunningBroker {
@@ -177,7 +177,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
   /** Applies the declarations to a copy first, so that a start which fails for one of them has applied none. */
   async #rehearse(definitions: () => Definitions): Promise<void> {
     if (this.config.store.engine === 'memory' || !hasDeclarations(this.config)) return;
-    const { rehearse } = await import('./serving/rehearsal.js');
+    const { rehearse } = await import('./serving/rehearsal.ts');
     await rehearse({ ...this.#parts, definitions: definitions(), hasSurvivors: false }, applyOrFail);
   }
 
@@ -188,7 +188,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
       name: 'init scripts',
       start: async () => {
         if (hasInitScripts(config.initScripts)) {
-          const { runInitScripts } = await import('./dev/init-scripts.js');
+          const { runInitScripts } = await import('./dev/init-scripts.ts');
           await runInitScripts(this, this.#init, {
             signal: this.#stopping.signal,
             clock: realTime(clock),

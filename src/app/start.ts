@@ -1,13 +1,13 @@
-import { SystemClock, type Clock } from '../base/clock.js';
-import { SystemIds, type IdSource } from '../base/ids.js';
-import { silentLog, type Log } from '../base/log.js';
-import type { Instance, InstanceParts, RunningBroker } from './instance.js';
-import { explainListenFailure } from './serving/listen-failure.js';
-import { configFrom, type ConfigOverrides } from './read-config.js';
-import { journalOf, limitsOf, type PublicJournal, type PublicLimits } from './released-names.js';
-import { SingleNodeRoot } from './single-node-root.js';
+import { SystemClock, type Clock } from '../base/clock.ts';
+import { SystemIds, type IdSource } from '../base/ids.ts';
+import { silentLog, type Log } from '../base/log.ts';
+import type { Instance, InstanceParts, RunningBroker } from './instance.ts';
+import { explainListenFailure } from './serving/listen-failure.ts';
+import { configFrom, type ConfigOverrides } from './read-config.ts';
+import { journalOf, limitsOf, type PublicJournal, type PublicLimits } from './released-names.ts';
+import { SingleNodeRoot } from './single-node-root.ts';
 
-export type { Instance, RunningBroker } from './instance.js';
+export type { Instance, RunningBroker } from './instance.ts';
 
 export interface StartOptions {
   /** Overrides the defaults. Connectors are off unless enabled here. */
@@ -46,7 +46,7 @@ export function createInstance(parts: InstanceParts): Instance {
   const isCluster = parts.config.store.engine === 'nats' && parts.journal === undefined;
   let root: Instance | undefined = isCluster ? undefined : new SingleNodeRoot(parts);
   const loaded =
-    root ?? import('./cluster/root.js').then(({ ClusterRoot }) => (root = new ClusterRoot(parts)));
+    root ?? import('./cluster/root.ts').then(({ ClusterRoot }) => (root = new ClusterRoot(parts)));
   return {
     start: async () =>
       (root ?? (await loaded)).start().catch((error: unknown) => {

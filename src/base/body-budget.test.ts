@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from './clock.js';
-import { BodyBudget, BUDGET_LIMITS, type BodyClaim } from './body-budget.js';
+import { ManualClock } from './clock.ts';
+import { BodyBudget, BUDGET_LIMITS, type BodyClaim } from './body-budget.ts';
 
 const MIB = 1024 * 1024;
 const { slowMs, stalledMs, sweepMs } = BUDGET_LIMITS;

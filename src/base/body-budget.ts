@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.js';
+import type { Clock, Timer } from './clock.ts';
 
 export const BUDGET_LIMITS = {
   /** Bodies up to this size are small. A part of the budget is kept for them, so that large ones cannot starve them. */

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
-import { BODY_JSON_LIMITS, exceededLength, holdParsed, readBodyJson } from './body-json.js';
-import { pruneJson } from './json-scan.js';
-import { runAtOnce } from './slices.js';
+import { BODY_JSON_LIMITS, exceededLength, holdParsed, readBodyJson } from './body-json.ts';
+import { pruneJson } from './json-scan.ts';
+import { runAtOnce } from './slices.ts';
 
 it('names the limit that a body exceeds, without parsing it', () => {
   const { valuesMax, charsMax } = BODY_JSON_LIMITS;

@@ -1,8 +1,8 @@
 // The one place that turns a message's JSON into values, which can take 30 times its size. See docs/adr/0077-cannot-tell.md.
-import { JSON_DEPTH_MAX } from './json-depth.js';
-import { closingQuote } from './json-limits.js';
-import { isObject } from './json.js';
-import { heapLimitBytes } from './memory/process-limit.js';
+import { JSON_DEPTH_MAX } from './json-depth.ts';
+import { closingQuote } from './json-limits.ts';
+import { isObject } from './json.ts';
+import { heapLimitBytes } from './memory/process-limit.ts';
 
 const HEAP_BYTES = heapLimitBytes();
 

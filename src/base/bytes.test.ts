@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteReader, ByteWriter, utf8 } from './bytes.js';
+import { ByteReader, ByteWriter, utf8 } from './bytes.ts';
 
 const safe = fc.maxSafeNat();
 const value = fc.oneof(

@@ -1,6 +1,6 @@
 import { createPublicKey, generateKeyPairSync, sign, X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { encodeCertificate, toPem } from './certificate.js';
+import { encodeCertificate, toPem } from './certificate.ts';
 
 const { publicKey, privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CongestionWindow } from './congestion-window.js';
+import { CongestionWindow } from './congestion-window.ts';
 
 it('grows while it is in use and responses are quick, and halves on each slow response, down to the minimum', () => {
   const window = new CongestionWindow(1, 6);

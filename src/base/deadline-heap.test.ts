@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { DeadlineHeap } from './deadline-heap.js';
+import { DeadlineHeap } from './deadline-heap.ts';
 
 const step = fc.oneof(
   { weight: 6, arbitrary: fc.tuple(fc.constant('set' as const), fc.nat(300), fc.nat(1000)) },

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { keepingNumbers, parseExactJson, stringifyExactJson } from './exact-json.js';
+import { keepingNumbers, parseExactJson, stringifyExactJson } from './exact-json.ts';
 
 it('keeps large integers exact, and leaves strings and other numbers alone', () => {
   const text =

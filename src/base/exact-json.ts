@@ -1,4 +1,4 @@
-import { SystemIds } from './ids.js';
+import { SystemIds } from './ids.ts';
 
 /** A JSON string or number. */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;

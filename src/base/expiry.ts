@@ -1,6 +1,6 @@
 // Everything that deletes data because of its age reads the time through these functions, so that a cluster whose clocks disagree can
 // suspend it. Delays, leases and timeouts delete nothing, and go on.
-import type { Clock } from './clock.js';
+import type { Clock } from './clock.ts';
 
 const RECHECK_MS_MIN = 1_000;
 const RECHECK_MS_MAX = 60_000;

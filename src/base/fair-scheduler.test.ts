@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { FairScheduler, type Share } from './fair-scheduler.js';
+import { FairScheduler, type Share } from './fair-scheduler.ts';
 
 let now: number;
 let afterPoll: (() => void)[];

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../test/support/harness/folder.js';
-import { pathOf, reasonOf } from './file-error.js';
+import { temporaryFolder } from '../../test/support/harness/folder.ts';
+import { pathOf, reasonOf } from './file-error.ts';
 
 function thrownBy(act: () => unknown): unknown {
   try {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { globMatcher } from './glob.js';
+import { globMatcher } from './glob.ts';
 
 it('matches as the equivalent regular expression does', async () => {
   const text = (letters: string[]) => fc.string({ unit: fc.constantFrom(...letters), maxLength: 6 });

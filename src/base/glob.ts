@@ -1,4 +1,4 @@
-import { textFinder } from './text-search.js';
+import { textFinder } from './text-search.ts';
 
 /** Compiles a pattern in which `*` stands for any text, dots included. Matching never backtracks. */
 export function globMatcher(pattern: string): (text: string) => boolean {

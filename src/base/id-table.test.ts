@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { IdTable } from './id-table.js';
+import { IdTable } from './id-table.ts';
 
 describe('IdTable', () => {
   it('behaves like a Map whose values are in ascending order of their ids', async () => {

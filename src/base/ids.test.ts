@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { SeededIds, SystemIds } from './ids.js';
-import { silentLog } from './log.js';
+import { SeededIds, SystemIds } from './ids.ts';
+import { silentLog } from './log.ts';
 
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-4[0-9a-f]{3}-[89ab][0-9a-f]{3}-[0-9a-f]{12}$/;
 

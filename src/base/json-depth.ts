@@ -1,4 +1,4 @@
-import { tryParseObject } from './json.js';
+import { tryParseObject } from './json.ts';
 
 /** Levels of nesting in a JSON document from a client. Recursive code, such as `JSON.stringify`, is safe within it. */
 export const JSON_DEPTH_MAX = 256;

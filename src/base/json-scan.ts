@@ -1,5 +1,5 @@
-import { JsonPruner } from './json-pruner.js';
-import type { Steps } from './slices.js';
+import { JsonPruner } from './json-pruner.ts';
+import type { Steps } from './slices.ts';
 
 /** The bytes of one JSON value. */
 export interface JsonSpan {

@@ -1,4 +1,4 @@
-import type { StepBudget } from './step-budget.js';
+import type { StepBudget } from './step-budget.ts';
 
 const ANY_RUN = -1;
 const ANY_ONE = -2;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SeededIds } from './ids.js';
-import { LinkedList, type Link } from './linked-list.js';
+import { SeededIds } from './ids.ts';
+import { LinkedList, type Link } from './linked-list.ts';
 
 it('behaves like a Set while values are added and removed, some of them twice', () => {
   const random = new SeededIds(7);

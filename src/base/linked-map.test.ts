@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LinkedMap } from './linked-map.js';
+import { LinkedMap } from './linked-map.ts';
 
 describe('LinkedMap', () => {
   it('holds more entries than one segment, in order of writing', () => {

@@ -1,4 +1,4 @@
-import { LinkedList, type Link } from './linked-list.js';
+import { LinkedList, type Link } from './linked-list.ts';
 
 /** Entries in one internal Map. A Map holds at most 2^24 entries, and rehashing a large one blocks the event loop. */
 const SEGMENT_ENTRIES_MAX = 2 ** 20;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock, periodOf } from './clock.js';
-import { JUMP_STOPS_MAX, MovableClock } from './movable-clock.js';
-import { Scheduler, Timeouts } from './scheduler.js';
+import { ManualClock, periodOf } from './clock.ts';
+import { JUMP_STOPS_MAX, MovableClock } from './movable-clock.ts';
+import { Scheduler, Timeouts } from './scheduler.ts';
 
 const settled = async (): Promise<boolean> => true;
 

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.js';
+import type { Clock, Timer } from './clock.ts';
 
 /**
  * A jump stops at this many timers at most. Then it goes straight to its end and runs what is due there, so that something that retries

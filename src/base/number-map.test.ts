@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SeededIds } from './ids.js';
-import { NumberMap } from './number-map.js';
+import { SeededIds } from './ids.ts';
+import { NumberMap } from './number-map.ts';
 
 it.each([20, 20_000])('behaves like a Map while up to %i keys are added and deleted', (keys) => {
   const random = new SeededIds(keys);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SeededIds } from './ids.js';
-import { PagedMap } from './paged-map.js';
+import { SeededIds } from './ids.ts';
+import { PagedMap } from './paged-map.ts';
 
 it('agrees with a Map while its pages fill and empty', () => {
   const random = new SeededIds(1);

@@ -1,4 +1,4 @@
-import { NumberMap } from './number-map.js';
+import { NumberMap } from './number-map.ts';
 
 const PAGE_BITS = 5;
 const CELL_MASK = (1 << PAGE_BITS) - 1;

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from './clock.js';
-import { peerTimeout } from './peer-timeout.js';
+import { ManualClock } from './clock.ts';
+import { peerTimeout } from './peer-timeout.ts';
 
 it.each([1, 3000, 45_000])('expires after exactly %i ms in a process that runs', (ms) => {
   const clock = new ManualClock();

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from './clock.js';
+import type { Clock, Timer } from './clock.ts';
 
 /** The last part of a timeout, in which the process reads what arrived while it was frozen. */
 const CATCH_UP_MS_MAX = 1_000;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { percentDecode, percentEncode } from './percent.js';
+import { percentDecode, percentEncode } from './percent.ts';
 
 describe('percent codec', () => {
   it('keeps letters, digits, dash and underscore and encodes every other byte', () => {

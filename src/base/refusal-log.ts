@@ -1,5 +1,5 @@
-import type { Clock } from './clock.js';
-import type { Log } from './log.js';
+import type { Clock } from './clock.ts';
+import type { Log } from './log.ts';
 
 /** Clients decide how often they are refused, so each setting is logged at most this often. */
 const INTERVAL_MS = 10_000;

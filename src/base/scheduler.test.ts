@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock, SystemClock } from './clock.js';
-import { Scheduler, SCHEDULER_GRAIN_MS, Timeouts } from './scheduler.js';
+import { ManualClock, SystemClock } from './clock.ts';
+import { Scheduler, SCHEDULER_GRAIN_MS, Timeouts } from './scheduler.ts';
 
 function world(): { clock: ManualClock; scheduler: Scheduler; timeouts: Timeouts; start: number } {
   const clock = new ManualClock();

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from './clock.js';
-import { DeadlineHeap } from './deadline-heap.js';
+import type { Clock, Timer } from './clock.ts';
+import { DeadlineHeap } from './deadline-heap.ts';
 
 /** A set of deadlines that the scheduler serves. */
 export interface DeadlineSource {

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { runInSlices, Slice, type Steps } from './slices.js';
-import { nextTurn } from './turn.js';
+import { runInSlices, Slice, type Steps } from './slices.ts';
+import { nextTurn } from './turn.ts';
 
 let now = 0;
 beforeEach(async () => {

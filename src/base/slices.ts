@@ -2,8 +2,8 @@
 import { performance } from 'node:perf_hooks';
 import { nextTick } from 'node:process';
 import { setImmediate } from 'node:timers';
-import { FairScheduler } from './fair-scheduler.js';
-import { nextTurn } from './turn.js';
+import { FairScheduler } from './fair-scheduler.ts';
+import { nextTurn } from './turn.ts';
 
 /** Reading the time costs as much as a cheap item. */
 const ITEMS_PER_STEP = 16;

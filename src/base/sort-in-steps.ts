@@ -1,4 +1,4 @@
-import type { Steps } from './slices.js';
+import type { Steps } from './slices.ts';
 
 /** A stable merge sort that yields after every `slice` items. */
 export function* sorted<T>(

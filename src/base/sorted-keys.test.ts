@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { SortedKeys } from './sorted-keys.js';
+import { SortedKeys } from './sorted-keys.ts';
 
 it('keeps keys sorted while chunks are split and emptied', () => {
   const keys = new SortedKeys();

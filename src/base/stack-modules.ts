@@ -1,7 +1,7 @@
 // Finds the source modules on an error's stack, also where the build has joined them into chunks.
 import { readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { SystemClock } from './clock.js';
+import { SystemClock } from './clock.ts';
 
 type ModuleStart = readonly [line: number, module: string];
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { escapeLine, escapeLines } from './terminal-text.js';
+import { escapeLine, escapeLines } from './terminal-text.ts';
 
 describe('text for a terminal', () => {
   it.each(['0000', '0007', '0008', '000d', '001b', '007f', '009b', '061c', '200f', '202e', '2028', '2066'])(

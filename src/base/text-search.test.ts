@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { textFinder } from './text-search.js';
+import { textFinder } from './text-search.ts';
 
 describe('textFinder', () => {
   it('finds what indexOf finds', async () => {

@@ -1,4 +1,4 @@
-import type { Clock } from './clock.js';
+import type { Clock } from './clock.ts';
 
 /** How often a peer is probed while a call to it has no answer. */
 export const PROBE_MS = 100;

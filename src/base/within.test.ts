@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from './clock.js';
-import { deferred } from './deferred.js';
-import { within } from './within.js';
+import { ManualClock } from './clock.ts';
+import { deferred } from './deferred.ts';
+import { within } from './within.ts';
 
 it('resolves when the work finishes, and leaves no timer', async () => {
   const clock = new ManualClock();

@@ -1,4 +1,4 @@
-import { realTime, type Clock } from './clock.js';
+import { realTime, type Clock } from './clock.ts';
 
 /** Waits for `work`, for at most `ms` of real time, and then leaves it running. Rejects when `work` does in that time. */
 export function within(clock: Clock, ms: number, work: Promise<unknown>): Promise<void> {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { WriterPool } from './writer-pool.js';
+import { WriterPool } from './writer-pool.ts';
 
 it('a pool reuses a few of the writers that stayed small, and empties them first', () => {
   const pool = new WriterPool(8, 16);

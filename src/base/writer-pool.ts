@@ -1,4 +1,4 @@
-import { ByteWriter } from './bytes.js';
+import { ByteWriter } from './bytes.ts';
 
 const SPARES_MAX = 4;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { MemoryBus } from '../../test/support/cluster/memory-bus.js';
-import { ForwardedConnections, decodeHead, type ConnectionHead } from './connections.js';
-import type { BusStream, Coordinator } from './contract.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { MemoryBus } from '../../test/support/cluster/memory-bus.ts';
+import { ForwardedConnections, decodeHead, type ConnectionHead } from './connections.ts';
+import type { BusStream, Coordinator } from './contract.ts';
 
 const HEAD: ConnectionHead = {
   listener: 'aws',

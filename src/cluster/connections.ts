@@ -1,12 +1,12 @@
-import { utf8 } from '../base/bytes.js';
-import type { Clock } from '../base/clock.js';
-import { tryParseObject } from '../base/json.js';
-import type { Log } from '../base/log.js';
-import { BrokerError } from '../core/errors.js';
-import type { Bus, BusStream, Coordinator, Member } from './contract.js';
-import { pause } from './held-calls.js';
-import { HolderChecks } from './holder-checks.js';
-import type { LeaseHolder } from '../core/reclaim-types.js';
+import { utf8 } from '../base/bytes.ts';
+import type { Clock } from '../base/clock.ts';
+import { tryParseObject } from '../base/json.ts';
+import type { Log } from '../base/log.ts';
+import { BrokerError } from '../core/errors.ts';
+import type { Bus, BusStream, Coordinator, Member } from './contract.ts';
+import { pause } from './held-calls.ts';
+import { HolderChecks } from './holder-checks.ts';
+import type { LeaseHolder } from '../core/reclaim-types.ts';
 
 /** A client connection as seen by the node that accepted it. */
 export interface ConnectionHead {

@@ -1,4 +1,4 @@
-import type { NodeStream } from '../core/ports/placement.js';
+import type { NodeStream } from '../core/ports/placement.ts';
 
 /** A member of the cluster. */
 export interface Member {

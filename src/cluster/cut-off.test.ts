@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times } from '../../test/support/cluster/coordinator-rig.js';
-import { watchForCutOff } from './cut-off.js';
+import { Rig, times } from '../../test/support/cluster/coordinator-rig.ts';
+import { watchForCutOff } from './cut-off.ts';
 
 async function watched() {
   const rig = new Rig();

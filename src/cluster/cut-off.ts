@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../base/clock.js';
-import { within } from '../base/within.js';
-import type { Coordinator } from './contract.js';
+import type { Clock, Timer } from '../base/clock.ts';
+import { within } from '../base/within.ts';
+import type { Coordinator } from './contract.ts';
 
 /**
  * The shortest time without a node lease after which a node counts as cut off. NATS needs up to ten seconds for an election,

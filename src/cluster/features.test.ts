@@ -2,22 +2,22 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
-import { SystemClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { openBroker } from '../core/broker.js';
-import type { Journal } from '../core/ports/journal.js';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.ts';
+import { SystemClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { openBroker } from '../core/broker.ts';
+import type { Journal } from '../core/ports/journal.ts';
 import {
   featuresInUse,
   NUMBERED_CALLS,
   STORE_FEATURE_KIND,
   STORE_FEATURES,
   useStoreFeature,
-} from '../core/ports/store-features.js';
-import { exportState, importState } from '../core/recovery/portable.js';
-import { openDiskJournal } from '../journal/disk/index.js';
-import { MemoryJournal } from '../journal/memory/index.js';
-import type { MemberAbout } from './contract.js';
+} from '../core/ports/store-features.ts';
+import { exportState, importState } from '../core/recovery/portable.ts';
+import { openDiskJournal } from '../journal/disk/index.ts';
+import { MemoryJournal } from '../journal/memory/index.ts';
+import type { MemberAbout } from './contract.ts';
 
 /** A feature that exists only here. Deleting it from the table turns this build into an older version. */
 const FEATURE = 'test-records';

@@ -1,9 +1,9 @@
 // During a rolling upgrade, some nodes lack what newer nodes use. Every node announces its features, so that a caller can choose an
 // encoding that the other node knows, or name the node to upgrade. See docs/adr/0049.
-import { BrokerError } from '../core/errors.js';
-import type { ServiceName } from '../core/ports/node-bus.js';
-import { NUMBERED_CALLS, STORE_FEATURES } from '../core/ports/store-features.js';
-import type { Coordinator, Member, MemberAbout } from './contract.js';
+import { BrokerError } from '../core/errors.ts';
+import type { ServiceName } from '../core/ports/node-bus.ts';
+import { NUMBERED_CALLS, STORE_FEATURES } from '../core/ports/store-features.ts';
+import type { Coordinator, Member, MemberAbout } from './contract.ts';
 
 /**
  * What a node announces beside its declared services: the calls and streams of the cluster's own protocols, and what it does in them. Never

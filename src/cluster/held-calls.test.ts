@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { passTime } from '../../test/support/harness/finish.js';
-import { ManualClock } from '../base/clock.js';
-import { BRIEF_WAIT_MS, HeldCalls } from './held-calls.js';
+import { passTime } from '../../test/support/harness/finish.ts';
+import { ManualClock } from '../base/clock.ts';
+import { BRIEF_WAIT_MS, HeldCalls } from './held-calls.ts';
 
 it.each([30_000, Infinity])('ends a wait of %d ms soon after the node begins to stop', async (waitMs) => {
   const clock = new ManualClock();

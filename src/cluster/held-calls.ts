@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../base/clock.js';
-import { BrokerError } from '../core/errors.js';
+import type { Clock, Timer } from '../base/clock.ts';
+import { BrokerError } from '../core/errors.ts';
 
 /**
  * The least time that a call waits for a leader or a current catalog. It is longer than an election in NATS, and longer than

@@ -1,6 +1,6 @@
-import type { PlainCause } from '../core/lease-ends.js';
-import type { LeaseHolder } from '../core/reclaim-types.js';
-import { PING_SERVICE, type Bus } from './contract.js';
+import type { PlainCause } from '../core/lease-ends.ts';
+import type { LeaseHolder } from '../core/reclaim-types.ts';
+import { PING_SERVICE, type Bus } from './contract.ts';
 
 /** A node that does not answer for so long may not have passed its deliveries on either. */
 const ANSWER_MS_MAX = 2_000;

@@ -1,9 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { BrokerError } from '../core/errors.js';
-import { joinWithRetries, NatsUnreachable } from './join.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { BrokerError } from '../core/errors.ts';
+import { joinWithRetries, NatsUnreachable } from './join.ts';
 
 /** Fails with each error in turn, and then joins. Returns the result and the pauses between the attempts. */
 async function joinAfter(errors: readonly Error[], waitsForNats: boolean) {

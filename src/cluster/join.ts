@@ -1,7 +1,7 @@
-import type { Clock } from '../base/clock.js';
-import type { Log } from '../base/log.js';
-import { BrokerError } from '../core/errors.js';
-import { pause } from './held-calls.js';
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import { BrokerError } from '../core/errors.ts';
+import { pause } from './held-calls.ts';
 
 const RETRY_MS = 500;
 /** The pause doubles up to this while a starting node waits for NATS. */

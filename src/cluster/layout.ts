@@ -1,8 +1,8 @@
-import type { ClusterLayout, Endpoint } from '../core/ports/cluster-layout.js';
-import { CONTROLLER } from '../core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../core/ports/placement.js';
-import type { Member, MemberAbout } from './contract.js';
-import { controllerReportOf, reportOf } from './partitions/reports.js';
+import type { ClusterLayout, Endpoint } from '../core/ports/cluster-layout.ts';
+import { CONTROLLER } from '../core/ports/peer-partitions.ts';
+import type { RoutingTarget } from '../core/ports/placement.ts';
+import type { Member, MemberAbout } from './contract.ts';
+import { controllerReportOf, reportOf } from './partitions/reports.ts';
 
 /** By the name of the listener. */
 export type Endpoints = Readonly<Record<string, Endpoint>>;

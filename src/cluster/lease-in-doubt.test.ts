@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster, WAIT_MS } from '../../test/support/cluster/memory-cluster.js';
-import { passTime } from '../../test/support/harness/finish.js';
-import { runClockFast } from '../../test/support/harness/turns.js';
-import { ManualClock } from '../base/clock.js';
-import { channelName } from '../core/channel-name.js';
-import { CONTROLLER } from '../core/ports/peer-partitions.js';
-import { ON_CONTROLLER } from '../core/ports/placement.js';
-import { BrokerError } from '../core/errors.js';
-import { notLeader } from '../core/ports/leadership.js';
+import { MemoryCluster, WAIT_MS } from '../../test/support/cluster/memory-cluster.ts';
+import { passTime } from '../../test/support/harness/finish.ts';
+import { runClockFast } from '../../test/support/harness/turns.ts';
+import { ManualClock } from '../base/clock.ts';
+import { channelName } from '../core/channel-name.ts';
+import { CONTROLLER } from '../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER } from '../core/ports/placement.ts';
+import { BrokerError } from '../core/errors.ts';
+import { notLeader } from '../core/ports/leadership.ts';
 
 const channel = channelName('orders');
 const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { PROBE_MS } from '../base/unless-lost.js';
-import { passTime } from '../../test/support/harness/finish.js';
-import { LocalBus } from '../../test/support/cluster/local-bus.js';
-import { LocalCoordinator } from '../../test/support/cluster/local-coordinator.js';
-import type { Bus, BusHandlers, Coordinator, Member } from './contract.js';
-import { BusLivePeers, LIVE_PEER_LIMITS } from './live-peers.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { PROBE_MS } from '../base/unless-lost.ts';
+import { passTime } from '../../test/support/harness/finish.ts';
+import { LocalBus } from '../../test/support/cluster/local-bus.ts';
+import { LocalCoordinator } from '../../test/support/cluster/local-coordinator.ts';
+import type { Bus, BusHandlers, Coordinator, Member } from './contract.ts';
+import { BusLivePeers, LIVE_PEER_LIMITS } from './live-peers.ts';
 
 /** Buses within one process. A reply takes one tick. */
 class Switchboard {

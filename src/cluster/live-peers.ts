@@ -1,10 +1,10 @@
-import { ByteReader, ByteWriter } from '../base/bytes.js';
-import type { Clock } from '../base/clock.js';
-import type { Log } from '../base/log.js';
-import { unlessLost } from '../base/unless-lost.js';
-import { BrokerError } from '../core/errors.js';
-import type { LivePeerHandlers, LivePeers } from '../core/ports/live-peers.js';
-import type { Bus, Coordinator, Member } from './contract.js';
+import { ByteReader, ByteWriter } from '../base/bytes.ts';
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import { unlessLost } from '../base/unless-lost.ts';
+import { BrokerError } from '../core/errors.ts';
+import type { LivePeerHandlers, LivePeers } from '../core/ports/live-peers.ts';
+import type { Bus, Coordinator, Member } from './contract.ts';
 
 const SERVICE = 'live';
 const NO_ANSWER = new Uint8Array(0);

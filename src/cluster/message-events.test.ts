@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { Journeys } from '../../test/support/console/journeys.js';
-import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
-import { message, named } from '../../test/support/core/peer-brokers.js';
-import { MessageEvents } from '../core/ports/observer.js';
+import { Journeys } from '../../test/support/console/journeys.ts';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.ts';
+import { message, named } from '../../test/support/core/peer-brokers.ts';
+import { MessageEvents } from '../core/ports/observer.ts';
 
 it("carries what events need from a node without partitions to the queue's leader", async () => {
   const events = new MessageEvents();

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
-import { channelName, type ChannelName } from '../core/channel-name.js';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.ts';
+import { channelName, type ChannelName } from '../core/channel-name.ts';
 
 it("applies the memory limit to the sum of a node's partitions, both when raising and when clearing the alarm", async () => {
   const cluster = new MemoryCluster({ partitions: 3, limitsOf: () => ({ memoryBytesMax: 100_000 }) });

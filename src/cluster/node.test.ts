@@ -3,15 +3,15 @@ import {
   MemoryCluster,
   type MemoryClusterOptions,
   type MemoryNode,
-} from '../../test/support/cluster/memory-cluster.js';
-import { deferred } from '../base/deferred.js';
-import type { Broker } from '../core/broker-api.js';
-import { channelName, type ChannelName } from '../core/channel-name.js';
-import type { OutgoingMessage } from '../core/message.js';
-import { CONTROLLER } from '../core/ports/peer-partitions.js';
-import type { Delivery } from '../core/queue-types.js';
-import type { Change } from '../core/registry/types.js';
-import { reportOf } from './partitions/reports.js';
+} from '../../test/support/cluster/memory-cluster.ts';
+import { deferred } from '../base/deferred.ts';
+import type { Broker } from '../core/broker-api.ts';
+import { channelName, type ChannelName } from '../core/channel-name.ts';
+import type { OutgoingMessage } from '../core/message.ts';
+import { CONTROLLER } from '../core/ports/peer-partitions.ts';
+import type { Delivery } from '../core/queue-types.ts';
+import type { Change } from '../core/registry/types.ts';
+import { reportOf } from './partitions/reports.ts';
 
 const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(channelName) as [
   ChannelName,

@@ -1,4 +1,4 @@
-import type { Member, MemberAbout } from './contract.js';
+import type { Member, MemberAbout } from './contract.ts';
 
 /** A heartbeat must fit into the lowest `max_payload`, 4 KiB, so it carries only the first few problems. */
 const REPORTED_MAX = 3;

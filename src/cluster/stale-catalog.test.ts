@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../test/support/cluster/memory-cluster.js';
-import { ManualClock } from '../base/clock.js';
-import { channelName, type ChannelName } from '../core/channel-name.js';
+import { MemoryCluster } from '../../test/support/cluster/memory-cluster.ts';
+import { ManualClock } from '../base/clock.ts';
+import { channelName, type ChannelName } from '../core/channel-name.ts';
 
 const TTL_MS = 1_000;
 const PATIENTLY = { timeout: 15_000, interval: 5 };

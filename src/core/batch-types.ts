@@ -1,6 +1,6 @@
-import type { ChannelName } from './channel-name.js';
-import type { AppendedMessage } from './message.js';
-import type { Numbered } from './call-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { AppendedMessage } from './message.ts';
+import type { Numbered } from './call-types.ts';
 import type {
   DeliveredRange,
   WindowDescription,
@@ -9,7 +9,7 @@ import type {
   WindowRefusal,
   WindowSetRequest,
   WindowSettleRequest,
-} from './window-types.js';
+} from './window-types.ts';
 
 /**
  * A batch log is a log with `LogSettings.batchFormat`. It stores each batch of records as one event and numbers the records with offsets

@@ -1,11 +1,11 @@
-import type { BatchLogs } from './batch-types.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from './browse-types.js';
-import type { ChannelName } from './channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from './commit-types.js';
-import type { GroupLocks } from './lock-types.js';
-import type { LiveTraffic } from './live/types.js';
-import type { OutgoingMessage } from './message.js';
-import type { QueueStats, RefreshOptions } from './queue-stats-types.js';
+import type { BatchLogs } from './batch-types.ts';
+import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from './browse-types.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { Commit, CommitResult, ParkedRequest } from './commit-types.ts';
+import type { GroupLocks } from './lock-types.ts';
+import type { LiveTraffic } from './live/types.ts';
+import type { OutgoingMessage } from './message.ts';
+import type { QueueStats, RefreshOptions } from './queue-stats-types.ts';
 import type {
   Consumer,
   ConsumeRequest,
@@ -21,7 +21,7 @@ import type {
   SettleRequest,
   SettleResult,
   ResourceAlarm,
-} from './queue-types.js';
+} from './queue-types.ts';
 import type {
   AppendOptions,
   AppendResult,
@@ -31,9 +31,9 @@ import type {
   LogSubscription,
   PackedEvents,
   SubscribeRequest,
-} from './log-types.js';
-import type { Change, RegistryView } from './registry/types.js';
-import type { Inspection, InspectRequest } from './waiting-types.js';
+} from './log-types.ts';
+import type { Change, RegistryView } from './registry/types.ts';
+import type { Inspection, InspectRequest } from './waiting-types.ts';
 
 /** A second name for a channel. */
 export interface Alias {

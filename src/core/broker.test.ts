@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../test/support/harness/internal-errors.js';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import type { MemoryFaults, MemoryJournal } from '../journal/memory/index.js';
-import { createMemoryJournal } from '../journal/memory/index.js';
-import type { OpenBroker } from './broker.js';
-import { openBroker } from './broker.js';
-import type { ChannelName } from './channel-name.js';
-import type { CoreLimits } from './core-context.js';
-import { BrokerError } from './errors.js';
-import type { OutgoingMessage } from './message.js';
-import type { Change } from './registry/types.js';
+import { allowInternalErrors } from '../../test/support/harness/internal-errors.ts';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import type { MemoryFaults, MemoryJournal } from '../journal/memory/index.ts';
+import { createMemoryJournal } from '../journal/memory/index.ts';
+import type { OpenBroker } from './broker.ts';
+import { openBroker } from './broker.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { CoreLimits } from './core-context.ts';
+import { BrokerError } from './errors.ts';
+import type { OutgoingMessage } from './message.ts';
+import type { Change } from './registry/types.ts';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const queue = on('q');

@@ -1,11 +1,11 @@
-import { BrokerLife } from './broker-life.js';
-import type { BrokerOptions, OpenBroker } from './broker-types.js';
-import { LocalBroker } from './local-broker.js';
-import type { OutboxRouter } from './outbox/outbox-router.js';
-import { loadDefinitions } from './recovery/definitions.js';
-import { followedDefinitions } from './recovery/followed-definitions.js';
+import { BrokerLife } from './broker-life.ts';
+import type { BrokerOptions, OpenBroker } from './broker-types.ts';
+import { LocalBroker } from './local-broker.ts';
+import type { OutboxRouter } from './outbox/outbox-router.ts';
+import { loadDefinitions } from './recovery/definitions.ts';
+import { followedDefinitions } from './recovery/followed-definitions.ts';
 
-export type { BrokerStats, BrokerOptions, OpenBroker } from './broker-types.js';
+export type { BrokerStats, BrokerOptions, OpenBroker } from './broker-types.ts';
 
 /** Recovers the state from the journal and starts serving it. */
 export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
@@ -29,6 +29,6 @@ let outboxRouter: Promise<typeof OutboxRouter> | undefined;
 
 /** Loads the outbox router on first use. Only partitions with peers need the router, and code that is loaded stays in memory. */
 function loadOutboxRouter(): Promise<typeof OutboxRouter> {
-  outboxRouter ??= import('./outbox/outbox-router.js').then((loaded) => loaded.OutboxRouter);
+  outboxRouter ??= import('./outbox/outbox-router.ts').then((loaded) => loaded.OutboxRouter);
   return outboxRouter;
 }

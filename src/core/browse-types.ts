@@ -1,6 +1,6 @@
-import type { ChannelName } from './channel-name.js';
-import type { MessagePolicy, OutgoingMessage } from './message.js';
-import type { PeekedMessage } from './queue-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { MessagePolicy, OutgoingMessage } from './message.ts';
+import type { PeekedMessage } from './queue-types.ts';
 
 export const MESSAGE_STATES = ['ready', 'delayed', 'in-flight'] as const;
 

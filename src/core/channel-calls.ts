@@ -1,6 +1,6 @@
-import type { Broker } from './broker-api.js';
-import type { TakeRequest } from './browse-types.js';
-import type { ChannelName } from './channel-name.js';
+import type { Broker } from './broker-api.ts';
+import type { TakeRequest } from './browse-types.ts';
+import type { ChannelName } from './channel-name.ts';
 
 export type ChannelCallName = keyof ChannelCalls;
 

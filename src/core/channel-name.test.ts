@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CHANNEL_NAME_BYTES_MAX, channelName, channelNameProblem } from './channel-name.js';
-import { BrokerError } from './errors.js';
+import { CHANNEL_NAME_BYTES_MAX, channelName, channelNameProblem } from './channel-name.ts';
+import { BrokerError } from './errors.ts';
 
 describe('channel name', () => {
   it('is any visible text', () => {

@@ -1,4 +1,4 @@
-import { BrokerError } from './errors.js';
+import { BrokerError } from './errors.ts';
 
 declare const channelNameBrand: unique symbol;
 

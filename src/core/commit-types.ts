@@ -1,10 +1,10 @@
-import type { Replacement } from './browse-types.js';
-import type { ChannelName } from './channel-name.js';
-import type { GroupLock } from './lock-types.js';
-import type { OutgoingMessage } from './message.js';
-import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.js';
-import type { Numbered } from './call-types.js';
-import type { LeaseEnd } from './lease-ends.js';
+import type { Replacement } from './browse-types.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { GroupLock } from './lock-types.ts';
+import type { OutgoingMessage } from './message.ts';
+import type { DispatchMode, LeaseToken, Receiver, SendResult, SettleReport } from './queue-types.ts';
+import type { Numbered } from './call-types.ts';
+import type { LeaseEnd } from './lease-ends.ts';
 
 /** The `delayedTo` of a parked message, and of its deliveries: the last millisecond of the year 9999. */
 export const PARKED = 253_402_300_799_999;

@@ -1,21 +1,21 @@
-import type { Clock } from '../base/clock.js';
-import type { Log } from '../base/log.js';
-import type { MemoryAccount } from '../base/memory/account.js';
-import type { Scheduler, Timeouts } from '../base/scheduler.js';
-import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log-types.js';
-import type { Translator } from './message.js';
-import type { Pipeline } from './records/pipeline.js';
-import type { Journal } from './ports/journal.js';
-import type { MessageEvents } from './ports/observer.js';
-import type { PeerPartitions } from './ports/peer-partitions.js';
-import type { Leadership } from './ports/leadership.js';
-import type { QueueStore } from './queue/state/queue-store.js';
-import type { DeadLetterRouter } from './dead-letter-types.js';
-import type { FaultHooks } from './queue/fault-hooks.js';
-import type { OnViolation } from './ports/invariants.js';
-import type { ChannelName } from './channel-name.js';
-import type { StorageQuotas } from './storage-quotas/storage-quotas.js';
-import type { CallOutcomes } from './records/call-outcomes.js';
+import type { Clock } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import type { MemoryAccount } from '../base/memory/account.ts';
+import type { Scheduler, Timeouts } from '../base/scheduler.ts';
+import { DEFAULT_LOG_SETTINGS, type LogSettings } from './log-types.ts';
+import type { Translator } from './message.ts';
+import type { Pipeline } from './records/pipeline.ts';
+import type { Journal } from './ports/journal.ts';
+import type { MessageEvents } from './ports/observer.ts';
+import type { PeerPartitions } from './ports/peer-partitions.ts';
+import type { Leadership } from './ports/leadership.ts';
+import type { QueueStore } from './queue/state/queue-store.ts';
+import type { DeadLetterRouter } from './dead-letter-types.ts';
+import type { FaultHooks } from './queue/fault-hooks.ts';
+import type { OnViolation } from './ports/invariants.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { StorageQuotas } from './storage-quotas/storage-quotas.ts';
+import type { CallOutcomes } from './records/call-outcomes.ts';
 
 /** What the parts of a partition share. */
 export interface CoreContext {

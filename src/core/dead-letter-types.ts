@@ -1,6 +1,6 @@
-import type { ChannelName } from './channel-name.js';
-import type { Provenance, StoredMessage } from './message.js';
-import type { DeadLetterReason } from './queue-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { Provenance, StoredMessage } from './message.ts';
+import type { DeadLetterReason } from './queue-types.ts';
 
 /** One target of a route. Copies are written in the same entry that removes the dead letter. */
 export interface DeadLetterCopy {

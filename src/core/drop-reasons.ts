@@ -1,4 +1,4 @@
-import type { BrokerError } from './errors.js';
+import type { BrokerError } from './errors.ts';
 
 /**
  * Every reason for which the broker discards a message. The names are released as labels of `polymq_messages_dropped_total`, and

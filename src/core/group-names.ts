@@ -1,4 +1,4 @@
-import { channelName, type ChannelName } from './channel-name.js';
+import { channelName, type ChannelName } from './channel-name.ts';
 
 /*
  * A message group's channel is named `{queue}{separator}{group}`; the code calls the separator a mark. Names

@@ -1,5 +1,5 @@
 // What a queue's leader can read of its message groups. The results cross nodes as JSON.
-import type { NamedConsumer } from './waiting-types.js';
+import type { NamedConsumer } from './waiting-types.ts';
 
 /** Most groups in one list. */
 export const GROUPS_LISTED_MAX = 1_000;

@@ -1,12 +1,12 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { nextTurn } from '../base/turn.js';
-import { createMemoryJournal } from '../journal/memory/index.js';
-import type { ChannelName } from './channel-name.js';
-import { openBroker, type OpenBroker } from './broker.js';
-import { BrokerError } from './errors.js';
-import type { Delivery, Settlement } from './queue-types.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { nextTurn } from '../base/turn.ts';
+import { createMemoryJournal } from '../journal/memory/index.ts';
+import type { ChannelName } from './channel-name.ts';
+import { openBroker, type OpenBroker } from './broker.ts';
+import { BrokerError } from './errors.ts';
+import type { Delivery, Settlement } from './queue-types.ts';
 
 const channel = 'orders' as ChannelName;
 const lease = { kind: 'lease', leaseMs: 60_000 } as const;

@@ -1,16 +1,16 @@
-import type { BatchLogs } from './batch-types.js';
-import type { Alias } from './broker-api.js';
-import type { BrokerLife } from './broker-life.js';
-import type { BrokerStats, OpenBroker } from './broker-types.js';
-import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from './browse-types.js';
-import type { ChannelName } from './channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from './commit-types.js';
-import type { CoreContext } from './core-context.js';
-import { BrokerError } from './errors.js';
-import type { QueueGroups } from './group-types.js';
-import type { LiveTraffic } from './live/types.js';
-import type { GroupLocks } from './lock-types.js';
-import type { LogService } from './log/log-service.js';
+import type { BatchLogs } from './batch-types.ts';
+import type { Alias } from './broker-api.ts';
+import type { BrokerLife } from './broker-life.ts';
+import type { BrokerStats, OpenBroker } from './broker-types.ts';
+import type { BrowsePage, BrowseRequest, TakeOutcome, TakeRequest } from './browse-types.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { Commit, CommitResult, ParkedRequest } from './commit-types.ts';
+import type { CoreContext } from './core-context.ts';
+import { BrokerError } from './errors.ts';
+import type { QueueGroups } from './group-types.ts';
+import type { LiveTraffic } from './live/types.ts';
+import type { GroupLocks } from './lock-types.ts';
+import type { LogService } from './log/log-service.ts';
 import {
   type AppendOptions,
   type AppendResult,
@@ -25,15 +25,15 @@ import {
   type SubscribeRequest,
   type SubscriberLag,
   type PackedEvents,
-} from './log-types.js';
-import type { OutgoingMessage, Translator } from './message.js';
-import type { OutboxRouter } from './outbox/outbox-router.js';
-import { notLeader, UNCONTESTED } from './ports/leadership.js';
-import { COMMITS, requireFeatureInUse } from './ports/store-features.js';
-import { formOfSend } from './queue/enqueue/send-form.js';
-import type { QueueService } from './queue/queue-service.js';
-import type { DeadLetterRouter } from './dead-letter-types.js';
-import type { QueueStats, RefreshOptions } from './queue-stats-types.js';
+} from './log-types.ts';
+import type { OutgoingMessage, Translator } from './message.ts';
+import type { OutboxRouter } from './outbox/outbox-router.ts';
+import { notLeader, UNCONTESTED } from './ports/leadership.ts';
+import { COMMITS, requireFeatureInUse } from './ports/store-features.ts';
+import { formOfSend } from './queue/enqueue/send-form.ts';
+import type { QueueService } from './queue/queue-service.ts';
+import type { DeadLetterRouter } from './dead-letter-types.ts';
+import type { QueueStats, RefreshOptions } from './queue-stats-types.ts';
 import type {
   Consumer,
   ConsumeRequest,
@@ -49,19 +49,19 @@ import type {
   SettleRequest,
   SettleResult,
   ResourceAlarm,
-} from './queue-types.js';
-import { OwnedRegistry } from './registry/owned-registry.js';
-import type { Change, RegistryEntry, RegistryView } from './registry/types.js';
-import type { Faults } from './faults/faults.js';
-import type { Snapshot } from './recovery/snapshot.js';
-import type { Inspection, InspectRequest } from './waiting-types.js';
-import { inspectGroups } from './queue/inspect/groups.js';
-import { inspect } from './queue/inspect/inspector.js';
-import { LiveQueueGroups } from './queue/inspect/queue-groups.js';
-import { LiveQueueSample } from './queue/inspect/sample.js';
-import type { QueueSample, SubscriberSample } from './progress-types.js';
-import type { NodeLeases } from './reclaim-types.js';
-import { whileStopping } from './lease-ends.js';
+} from './queue-types.ts';
+import { OwnedRegistry } from './registry/owned-registry.ts';
+import type { Change, RegistryEntry, RegistryView } from './registry/types.ts';
+import type { Faults } from './faults/faults.ts';
+import type { Snapshot } from './recovery/snapshot.ts';
+import type { Inspection, InspectRequest } from './waiting-types.ts';
+import { inspectGroups } from './queue/inspect/groups.ts';
+import { inspect } from './queue/inspect/inspector.ts';
+import { LiveQueueGroups } from './queue/inspect/queue-groups.ts';
+import { LiveQueueSample } from './queue/inspect/sample.ts';
+import type { QueueSample, SubscriberSample } from './progress-types.ts';
+import type { NodeLeases } from './reclaim-types.ts';
+import { whileStopping } from './lease-ends.ts';
 
 /**
  * The broker of one partition that this process leads. Every method that changes something, or whose answer a client acts on, first
@@ -375,7 +375,7 @@ export class LocalBroker implements OpenBroker {
   }
 
   async loadFaults(): Promise<Faults> {
-    const loaded = await import('./faults/faults.js');
+    const loaded = await import('./faults/faults.ts');
     return new loaded.Faults(this.#core, this.#queues, (query) => this.#life.live.findSubscribers(query));
   }
 

@@ -1,5 +1,5 @@
-import type { ChannelName } from './channel-name.js';
-import type { Receiver } from './queue-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { Receiver } from './queue-types.ts';
 
 /** The right to work on one message group: plain data, valid through every node. It ends with its acquirer's node. */
 export interface GroupLock {

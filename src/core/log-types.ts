@@ -1,8 +1,8 @@
-import type { MessageRef } from './browse-types.js';
-import type { ChannelName } from './channel-name.js';
-import type { OutgoingMessage, StoredMessage } from './message.js';
-import type { ConsumerConnection } from './waiting-types.js';
-import type { Numbered } from './call-types.js';
+import type { MessageRef } from './browse-types.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { OutgoingMessage, StoredMessage } from './message.ts';
+import type { ConsumerConnection } from './waiting-types.ts';
+import type { Numbered } from './call-types.ts';
 
 export interface LogSettings {
   /** Limits on age, number and total size, beyond which the oldest events are dropped; 0 = unlimited. */

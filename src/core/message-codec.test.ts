@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { ByteWriter } from '../base/bytes.js';
-import type { ChannelName } from './channel-name.js';
-import type { OutgoingMessage } from './message.js';
-import { encodeMessage, MessageView, mintedId } from './message-codec.js';
+import { ByteWriter } from '../base/bytes.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { OutgoingMessage } from './message.ts';
+import { encodeMessage, MessageView, mintedId } from './message-codec.ts';
 
 const text = fc.string({ unit: 'grapheme', maxLength: 60 });
 const maybe = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | undefined> =>

@@ -1,6 +1,6 @@
-import { ByteReader, type ByteWriter } from '../base/bytes.js';
-import type { ChannelName } from './channel-name.js';
-import type { PackedEvents } from './log-types.js';
+import { ByteReader, type ByteWriter } from '../base/bytes.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { PackedEvents } from './log-types.ts';
 import {
   NO_TAGS,
   type MessagePolicy,
@@ -10,7 +10,7 @@ import {
   type StoredMessage,
   type Tags,
   type Translator,
-} from './message.js';
+} from './message.ts';
 
 /*
  * A stored message: flags (u8), then what the flags name, in this order, then the body to the end:

@@ -1,5 +1,5 @@
-import type { ChannelName } from './channel-name.js';
-import type { DeadLetterTarget, WindowEvent, WindowRules, WindowRun } from './window-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { DeadLetterTarget, WindowEvent, WindowRules, WindowRun } from './window-types.ts';
 
 /** String map of a message. A Map, because keys come from users and `__proto__` is a legal one. */
 export type Tags = ReadonlyMap<string, string>;

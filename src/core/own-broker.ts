@@ -1,8 +1,8 @@
-import type { Broker } from './broker-api.js';
-import type { ChannelName } from './channel-name.js';
-import type { Translator } from './message.js';
-import type { DeadLetterRouter } from './dead-letter-types.js';
-import type { CopiesLeft, FanOutTarget, RewindRequest, RewindResult } from './log-types.js';
+import type { Broker } from './broker-api.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { Translator } from './message.ts';
+import type { DeadLetterRouter } from './dead-letter-types.ts';
+import type { CopiesLeft, FanOutTarget, RewindRequest, RewindResult } from './log-types.ts';
 
 /** What only a channel's leader can do. Other nodes of a cluster fail with `unavailable`. */
 export interface LeaderCalls {

@@ -1,8 +1,8 @@
 // What the leader of a queue or a log can read of its consumers' progress. Nothing here crosses nodes. See docs/adr/0106.
-import type { ChannelName } from './channel-name.js';
-import type { DropReason } from './drop-reasons.js';
-import type { QueueSettings } from './queue-types.js';
-import type { NamedConsumer } from './waiting-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { DropReason } from './drop-reasons.ts';
+import type { QueueSettings } from './queue-types.ts';
+import type { NamedConsumer } from './waiting-types.ts';
 
 /** Finds a message again in a later sample, also after a requeue has changed its sequence. */
 export interface MessageMark {

@@ -1,12 +1,12 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { MemoryJournal } from '../journal/memory/index.js';
-import type { Broker } from './broker-api.js';
-import { openBroker } from './broker.js';
-import { channelName } from './channel-name.js';
-import { isEmpty, isInUse, lastUsedAt, roomIn } from './queue-state.js';
-import type { QueueSettings, Settlement } from './queue-types.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { MemoryJournal } from '../journal/memory/index.ts';
+import type { Broker } from './broker-api.ts';
+import { openBroker } from './broker.ts';
+import { channelName } from './channel-name.ts';
+import { isEmpty, isInUse, lastUsedAt, roomIn } from './queue-state.ts';
+import type { QueueSettings, Settlement } from './queue-types.ts';
 
 const channel = channelName('q');
 const source = channelName('source');

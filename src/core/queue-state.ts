@@ -1,13 +1,13 @@
 // Whether a queue is empty, when it was last used and whether it has room. Callers ask here instead of adding up counts, which misses
 // states and other protocols. In a cluster, refresh the queue's stats first. See docs/adr/0076.
-import type { BrokerView } from './broker-api.js';
-import { isInternalSubscriptionName, type ChannelName } from './channel-name.js';
-import type { QueueLoad, QueueStats } from './queue-stats-types.js';
-import { isEmpty, isLimited } from './queue/state/bounds.js';
-import { Room } from './queue/state/room.js';
-import type { RegistryIndex } from './registry/types.js';
+import type { BrokerView } from './broker-api.ts';
+import { isInternalSubscriptionName, type ChannelName } from './channel-name.ts';
+import type { QueueLoad, QueueStats } from './queue-stats-types.ts';
+import { isEmpty, isLimited } from './queue/state/bounds.ts';
+import { Room } from './queue/state/room.ts';
+import type { RegistryIndex } from './registry/types.ts';
 
-export { isEmpty, waitingIn } from './queue/state/bounds.js';
+export { isEmpty, waitingIn } from './queue/state/bounds.ts';
 
 /** Whether a queue meets the `ifEmpty` of this deletion, apart from the messages that are on their way to it. */
 export function isEmptyFor(

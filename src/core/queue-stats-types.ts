@@ -1,5 +1,5 @@
-import type { ChannelName } from './channel-name.js';
-import type { QueueSettings } from './queue-types.js';
+import type { ChannelName } from './channel-name.ts';
+import type { QueueSettings } from './queue-types.ts';
 
 /** Exact stats of one queue, including its message groups. Counters start with the process. */
 export interface QueueStats {

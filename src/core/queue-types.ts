@@ -1,11 +1,11 @@
-import type { Drop } from './drop-reasons.js';
-import type { ChannelName } from './channel-name.js';
-import type { BrokerError } from './errors.js';
-import type { GroupLock } from './lock-types.js';
-import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.js';
-import type { ConsumerConnection } from './waiting-types.js';
-import type { Numbered } from './call-types.js';
-import type { Nack } from './lease-ends.js';
+import type { Drop } from './drop-reasons.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { BrokerError } from './errors.ts';
+import type { GroupLock } from './lock-types.ts';
+import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.ts';
+import type { ConsumerConnection } from './waiting-types.ts';
+import type { Numbered } from './call-types.ts';
+import type { Nack } from './lease-ends.ts';
 
 /** Why a message was dead-lettered. */
 export type DeadLetterReason = 'max-receives' | 'expired' | 'rejected' | 'overflow';

@@ -1,8 +1,8 @@
-import type { ChannelName } from './channel-name.js';
-import type { AcquiredLock } from './lock-types.js';
-import type { LeaseToken } from './queue-types.js';
-import type { NamedConsumer } from './waiting-types.js';
-import type { PlainCause } from './lease-ends.js';
+import type { ChannelName } from './channel-name.ts';
+import type { AcquiredLock } from './lock-types.ts';
+import type { LeaseToken } from './queue-types.ts';
+import type { NamedConsumer } from './waiting-types.ts';
+import type { PlainCause } from './lease-ends.ts';
 
 export type ReclaimedLock = AcquiredLock & NamedConsumer;
 

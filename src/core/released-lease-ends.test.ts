@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from './channel-name.js';
-import { counts, LEASE_END_CAUSES, type Nack } from './lease-ends.js';
+import type { ChannelName } from './channel-name.ts';
+import { counts, LEASE_END_CAUSES, type Nack } from './lease-ends.ts';
 import {
   windowRequestWithCauses,
   windowRequestWithFlags,
   withCause,
   withFlags,
-} from './released-lease-ends.js';
+} from './released-lease-ends.ts';
 
 const NACKS = LEASE_END_CAUSES.flatMap((cause) =>
   (['every-return', 'only-failures'] as const).map((counting): Nack => ({

@@ -1,8 +1,8 @@
 // Up to 0.7.0, the end of a lease had flags instead of a cause. Programs that use `startPolymq` still pass those, and so do that release's nodes.
-import type { Commit, CommittedSettlement } from './commit-types.js';
-import { LEASE_END_CAUSES, marksRedelivery, mayUseUpLimit, type LeaseEnd, type Nack } from './lease-ends.js';
-import type { Settlement, SettleRequest } from './queue-types.js';
-import type { WindowRelease, WindowSettleRequest } from './window-types.js';
+import type { Commit, CommittedSettlement } from './commit-types.ts';
+import { LEASE_END_CAUSES, marksRedelivery, mayUseUpLimit, type LeaseEnd, type Nack } from './lease-ends.ts';
+import type { Settlement, SettleRequest } from './queue-types.ts';
+import type { WindowRelease, WindowSettleRequest } from './window-types.ts';
 
 export interface Flags {
   readonly uncounted?: boolean | undefined;

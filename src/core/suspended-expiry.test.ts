@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { MemoryJournal } from '../journal/memory/index.js';
-import { openBroker } from './broker.js';
-import { channelName } from './channel-name.js';
-import type { Change } from './registry/types.js';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { MemoryJournal } from '../journal/memory/index.ts';
+import { openBroker } from './broker.ts';
+import { channelName } from './channel-name.ts';
+import type { Change } from './registry/types.ts';
 
 const channel = channelName('orders');
 const MINUTE = 60_000;

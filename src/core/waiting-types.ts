@@ -1,4 +1,4 @@
-import type { ChannelName } from './channel-name.js';
+import type { ChannelName } from './channel-name.ts';
 
 /** The connection of a consumer, by which a person can find its process. It is built once for each connection. */
 export interface ConsumerConnection {

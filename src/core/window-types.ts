@@ -1,7 +1,7 @@
-import type { Numbered } from './call-types.js';
-import type { ChannelName } from './channel-name.js';
-import type { ConsumerConnection } from './waiting-types.js';
-import type { LeaseEnd } from './lease-ends.js';
+import type { Numbered } from './call-types.ts';
+import type { ChannelName } from './channel-name.ts';
+import type { ConsumerConnection } from './waiting-types.ts';
+import type { LeaseEnd } from './lease-ends.ts';
 
 /**
  * A window lets several consumers share a batch log as a queue. It has a state for each offset from the first unfinished record to the

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { entryOf } from '../../test/support/core/disk-store.js';
-import { ManualClock } from '../base/clock.js';
-import { InvariantViolation } from '../core/ports/invariants.js';
-import { Writer as DiskWriter, type WriterOptions } from './disk/write/writer.js';
-import { Committer } from './jetstream/committer.js';
-import { Writer as JetStreamWriter, type WriterParts } from './jetstream/writer.js';
-import { createMemoryJournal } from './memory/index.js';
+import { entryOf } from '../../test/support/core/disk-store.ts';
+import { ManualClock } from '../base/clock.ts';
+import { InvariantViolation } from '../core/ports/invariants.ts';
+import { Writer as DiskWriter, type WriterOptions } from './disk/write/writer.ts';
+import { Committer } from './jetstream/committer.ts';
+import { Writer as JetStreamWriter, type WriterParts } from './jetstream/writer.ts';
+import { createMemoryJournal } from './memory/index.ts';
 
 const LISTENER = { committed: () => undefined, lost: () => undefined };
 /** The next extent is already in use. The writers get no files and no stream, so any attempt to write would be a TypeError. */

@@ -1,5 +1,5 @@
-import type { ClusterHealth, ClusterStatus } from './cluster-status.js';
-import type { MetricSet } from './metric-set.js';
+import type { ClusterHealth, ClusterStatus } from './cluster-status.ts';
+import type { MetricSet } from './metric-set.ts';
 
 type Server = ClusterHealth['servers'][number];
 

@@ -1,4 +1,4 @@
-import type { Json } from './api/responses/json.js';
+import type { Json } from './api/responses/json.ts';
 
 /** The cluster as one node sees it, from the members' last reports. */
 export type ClusterStatus = Json<'Cluster'>;

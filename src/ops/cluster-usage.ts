@@ -1,10 +1,10 @@
-import { residentBytes } from '../base/memory/usage.js';
-import { realTime, type Clock } from '../base/clock.js';
-import type { Connector } from '../connectors/kit/connector.js';
-import type { NodeBus } from '../core/ports/node-bus.js';
-import type { Json } from './api/responses/json.js';
-import { sums } from './overview.js';
-import { USAGE, type NodeUsage } from './services.js';
+import { residentBytes } from '../base/memory/usage.ts';
+import { realTime, type Clock } from '../base/clock.ts';
+import type { Connector } from '../connectors/kit/connector.ts';
+import type { NodeBus } from '../core/ports/node-bus.ts';
+import type { Json } from './api/responses/json.ts';
+import { sums } from './overview.ts';
+import { USAGE, type NodeUsage } from './services.ts';
 
 /** The console waits for the overview before it shows a page, so a silent node is left out after this time. */
 const PATIENCE_MS = 500;

@@ -1,16 +1,16 @@
-import { containsIgnoringCase } from '../base/text-search.js';
-import { inSlices } from '../base/slices.js';
-import { connectionId, type ClientConnection } from '../transport/net/client-connection.js';
-import type { Connector } from '../connectors/kit/connector.js';
-import { BrokerError } from '../core/errors.js';
-import type { NodeBus } from '../core/ports/node-bus.js';
-import type { Json } from './api/responses/json.js';
-import type { ProtocolCatalog } from './protocols.js';
-import { nextTurn } from '../base/turn.js';
-import type { Broker } from '../core/broker-api.js';
-import type { ChannelName } from '../core/channel-name.js';
-import { receiversOf } from './receivers.js';
-import { CONNECTIONS } from './services.js';
+import { containsIgnoringCase } from '../base/text-search.ts';
+import { inSlices } from '../base/slices.ts';
+import { connectionId, type ClientConnection } from '../transport/net/client-connection.ts';
+import type { Connector } from '../connectors/kit/connector.ts';
+import { BrokerError } from '../core/errors.ts';
+import type { NodeBus } from '../core/ports/node-bus.ts';
+import type { Json } from './api/responses/json.ts';
+import type { ProtocolCatalog } from './protocols.ts';
+import { nextTurn } from '../base/turn.ts';
+import type { Broker } from '../core/broker-api.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import { receiversOf } from './receivers.ts';
+import { CONNECTIONS } from './services.ts';
 
 /** Most queues whose consumers one page looks up. */
 const QUEUES_MAX = 200;

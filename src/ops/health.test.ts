@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readiness } from './health.js';
+import { readiness } from './health.ts';
 
 describe('readiness for consumers', () => {
   it.each(['starting', 'draining', 'stopped'] as const)('is false while the broker is %s', (phase) => {

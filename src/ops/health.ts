@@ -1,4 +1,4 @@
-import { hasLostCode } from '../base/lazy-code.js';
+import { hasLostCode } from '../base/lazy-code.ts';
 
 const LOST_CODE =
   'a part of the program could not be loaded, because no file descriptor was free. Raise the limit of open files, and restart the broker';

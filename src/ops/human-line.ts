@@ -1,5 +1,5 @@
-import { isObject } from '../base/json.js';
-import { escapeLine, escapeLines } from '../base/terminal-text.js';
+import { isObject } from '../base/json.ts';
+import { escapeLine, escapeLines } from '../base/terminal-text.ts';
 
 const COLOURS: Readonly<Record<string, string>> = { debug: '2', info: '32', warn: '33', error: '31' };
 

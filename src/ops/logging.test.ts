@@ -1,6 +1,6 @@
 import fs from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
-import { createLog, standardOutput } from './logging.js';
+import { createLog, standardOutput } from './logging.ts';
 
 function logged(
   format: 'auto' | 'json' | 'pretty',

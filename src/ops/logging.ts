@@ -1,8 +1,8 @@
 import { pino, type DestinationStream, type Logger } from 'pino';
-import type { Log, LogFields } from '../base/log.js';
-import { escapeLines } from '../base/terminal-text.js';
-import type { LogConfig } from './config/sections.js';
-import { humanLine } from './human-line.js';
+import type { Log, LogFields } from '../base/log.ts';
+import { escapeLines } from '../base/terminal-text.ts';
+import type { LogConfig } from './config/sections.ts';
+import { humanLine } from './human-line.ts';
 
 /** Field names whose values never reach a log line, at the top of a line or one level down. */
 const SECRET_FIELDS = [

@@ -1,7 +1,7 @@
 // Lost code is a state of the whole process, so this test needs a process of its own.
 import { expect, it } from 'vitest';
-import { loadCode } from '../base/lazy-code.js';
-import { readiness } from './health.js';
+import { loadCode } from '../base/lazy-code.ts';
+import { readiness } from './health.ts';
 
 const outOfDescriptors = (path: string): Promise<never> =>
   Promise.reject(Object.assign(new Error('too many open files'), { code: 'EMFILE', path }));

@@ -1,8 +1,8 @@
-import { residentBytes } from '../base/memory/usage.js';
-import type { Holding, MemoryAccount } from '../base/memory/account.js';
-import { inSlices } from '../base/slices.js';
-import type { Json } from './api/responses/json.js';
-import type { MetricSet } from './metric-set.js';
+import { residentBytes } from '../base/memory/usage.ts';
+import type { Holding, MemoryAccount } from '../base/memory/account.ts';
+import { inSlices } from '../base/slices.ts';
+import type { Json } from './api/responses/json.ts';
+import type { MetricSet } from './metric-set.ts';
 
 const HOLDERS_MAX = 20;
 

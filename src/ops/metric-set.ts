@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module';
 import type { Metric, Registry } from 'prom-client';
-import type { MetricSample } from '../base/duration-histogram.js';
-import { nextTurn } from '../base/turn.js';
-import type { MetricFamily } from '../connectors/kit/connector.js';
+import type { MetricSample } from '../base/duration-histogram.ts';
+import { nextTurn } from '../base/turn.ts';
+import type { MetricFamily } from '../connectors/kit/connector.ts';
 
 /** Prometheus's text format. */
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';

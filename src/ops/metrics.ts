@@ -1,17 +1,17 @@
-import { DurationHistogram, type MetricSample } from '../base/duration-histogram.js';
-import type { MemoryAccount } from '../base/memory/account.js';
-import { nextTurn } from '../base/turn.js';
-import type { BrokerStats } from '../core/broker.js';
-import type { Journal, JournalStats } from '../core/ports/journal.js';
-import type { ClusterSource } from './cluster-status.js';
-import { memoryMetrics } from './memory-report.js';
-import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
-import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
-import { QueueMetrics, type QueueSources } from './queue-metrics.js';
-import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.js';
-import type { SecurityStats } from './security/security.js';
-import type { Connector, ConnectorStatus, MetricFamily } from '../connectors/kit/connector.js';
-import type { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
+import { DurationHistogram, type MetricSample } from '../base/duration-histogram.ts';
+import type { MemoryAccount } from '../base/memory/account.ts';
+import { nextTurn } from '../base/turn.ts';
+import type { BrokerStats } from '../core/broker.ts';
+import type { Journal, JournalStats } from '../core/ports/journal.ts';
+import type { ClusterSource } from './cluster-status.ts';
+import { memoryMetrics } from './memory-report.ts';
+import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.ts';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
+import { QueueMetrics, type QueueSources } from './queue-metrics.ts';
+import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.ts';
+import type { SecurityStats } from './security/security.ts';
+import type { Connector, ConnectorStatus, MetricFamily } from '../connectors/kit/connector.ts';
+import type { StorageQuotas } from '../core/storage-quotas/storage-quotas.ts';
 
 type NamedStatus = ConnectorStatus & { readonly connector: string };
 

@@ -1,8 +1,8 @@
 import { monitorEventLoopDelay, type ELDHistogram } from 'node:perf_hooks';
-import { memoryUsage } from '../base/memory/usage.js';
-import { clusterHealthMetrics } from './cluster-health-metrics.js';
-import type { ClusterPartition, ClusterStatus } from './cluster-status.js';
-import type { MetricName, MetricSet } from './metric-set.js';
+import { memoryUsage } from '../base/memory/usage.ts';
+import { clusterHealthMetrics } from './cluster-health-metrics.ts';
+import type { ClusterPartition, ClusterStatus } from './cluster-status.ts';
+import type { MetricName, MetricSet } from './metric-set.ts';
 
 /** Each sample wakes an idle process. Node.js records the time between samples, so this interval is subtracted from it. */
 const LOOP_SAMPLE_MS = 40;

@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { NO_SOURCES } from '../../test/support/broker/overview.js';
-import { ManualClock } from '../base/clock.js';
-import { silentLog } from '../base/log.js';
-import { openBroker, type OpenBroker } from '../core/broker.js';
-import type { ChannelName } from '../core/channel-name.js';
-import { MemoryJournal } from '../journal/memory/index.js';
-import { overviewOf } from './overview.js';
+import { NO_SOURCES } from '../../test/support/broker/overview.ts';
+import { ManualClock } from '../base/clock.ts';
+import { silentLog } from '../base/log.ts';
+import { openBroker, type OpenBroker } from '../core/broker.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import { MemoryJournal } from '../journal/memory/index.ts';
+import { overviewOf } from './overview.ts';
 
 describe('the overview', () => {
   let broker: OpenBroker;

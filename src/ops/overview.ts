@@ -1,12 +1,12 @@
-import { residentBytes } from '../base/memory/usage.js';
-import { inSlices } from '../base/slices.js';
-import type { BrokerStats } from '../core/broker.js';
-import type { Broker } from '../core/broker-api.js';
-import type { ChannelName } from '../core/channel-name.js';
-import type { QueueStats } from '../core/queue-stats-types.js';
-import { blockedOf, hasOrderedGroups, type MessageGroups } from './groups/message-groups.js';
-import type { MetricsSources } from './metrics.js';
-import type { Json } from './api/responses/json.js';
+import { residentBytes } from '../base/memory/usage.ts';
+import { inSlices } from '../base/slices.ts';
+import type { BrokerStats } from '../core/broker.ts';
+import type { Broker } from '../core/broker-api.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import type { QueueStats } from '../core/queue-stats-types.ts';
+import { blockedOf, hasOrderedGroups, type MessageGroups } from './groups/message-groups.ts';
+import type { MetricsSources } from './metrics.ts';
+import type { Json } from './api/responses/json.ts';
 
 const STATES = ['ready', 'delayed', 'inFlight', 'bytes'] as const;
 const EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;

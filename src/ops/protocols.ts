@@ -1,5 +1,5 @@
-import type { ConnectorDescriptor, ListenerDescription } from '../connectors/kit/descriptor.js';
-import { didYouMean, likelyName } from '../input/files/suggest.js';
+import type { ConnectorDescriptor, ListenerDescription } from '../connectors/kit/descriptor.ts';
+import { didYouMean, likelyName } from '../input/files/suggest.ts';
 
 /** What the catalog reads of a connector's descriptor. */
 export interface CatalogEntry extends Pick<

@@ -1,12 +1,12 @@
-import type { Clock } from '../base/clock.js';
-import type { MetricSample } from '../base/duration-histogram.js';
-import { inSlices } from '../base/slices.js';
-import type { MetricFamily } from '../connectors/kit/connector.js';
-import type { Broker } from '../core/broker-api.js';
-import type { BrokerStats } from '../core/broker.js';
-import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/state/counted-events.js';
-import type { QueueStats, StateQueueTest } from '../core/queue-stats-types.js';
-import type { MetricSet } from './metric-set.js';
+import type { Clock } from '../base/clock.ts';
+import type { MetricSample } from '../base/duration-histogram.ts';
+import { inSlices } from '../base/slices.ts';
+import type { MetricFamily } from '../connectors/kit/connector.ts';
+import type { Broker } from '../core/broker-api.ts';
+import type { BrokerStats } from '../core/broker.ts';
+import { COUNTED_EVENTS, type CountedEvent } from '../core/queue/state/counted-events.ts';
+import type { QueueStats, StateQueueTest } from '../core/queue-stats-types.ts';
+import type { MetricSet } from './metric-set.ts';
 
 /** Only this many queues, the longest, get gauges of their depth. The totals cover all queues. */
 export const QUEUES_WITH_GAUGES_MAX = 200;

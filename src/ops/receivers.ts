@@ -1,7 +1,7 @@
-import type { Broker } from '../core/broker-api.js';
-import type { ChannelName } from '../core/channel-name.js';
-import { BrokerError } from '../core/errors.js';
-import type { Json } from './api/responses/json.js';
+import type { Broker } from '../core/broker-api.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import { BrokerError } from '../core/errors.ts';
+import type { Json } from './api/responses/json.ts';
 
 /** A queue's consumers and pollers with their connections. Undefined if it is no queue, or its node cannot answer. */
 export async function receiversOf(

@@ -1,19 +1,19 @@
 // What the admin API and the broker's own background work ask of other nodes.
-import type { ChannelName } from '../core/channel-name.js';
-import type { GroupList, GroupQuery } from '../core/group-types.js';
-import { json, NOTHING, type Codec } from '../core/ports/service-codecs.js';
-import { declareService, type Call } from '../core/ports/services.js';
-import type { TallyReport } from '../core/storage-quotas/storage-quotas.js';
-import type { Json } from './api/responses/json.js';
-import type { SnapshotSteps } from './backup/node-snapshots.js';
-import type { ConnectionPage, ConnectionQuery } from './connections.js';
-import type { Point, Rates } from './history/series.js';
-import type { Findings } from './problems/findings.js';
-import type { RouteStatus } from './routes/route-peers.js';
-import type { AuditQuery } from './security/audit.js';
-import type { SearchAnswer, SearchQuestion } from './trace/search/question.js';
-import type { TraceAnswer, TraceQuestion } from './trace/tracer.js';
-import type { WatchAnswer, WatchQuestion } from './watch/types.js';
+import type { ChannelName } from '../core/channel-name.ts';
+import type { GroupList, GroupQuery } from '../core/group-types.ts';
+import { json, NOTHING, type Codec } from '../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../core/ports/services.ts';
+import type { TallyReport } from '../core/storage-quotas/storage-quotas.ts';
+import type { Json } from './api/responses/json.ts';
+import type { SnapshotSteps } from './backup/node-snapshots.ts';
+import type { ConnectionPage, ConnectionQuery } from './connections.ts';
+import type { Point, Rates } from './history/series.ts';
+import type { Findings } from './problems/findings.ts';
+import type { RouteStatus } from './routes/route-peers.ts';
+import type { AuditQuery } from './security/audit.ts';
+import type { SearchAnswer, SearchQuestion } from './trace/search/question.ts';
+import type { TraceAnswer, TraceQuestion } from './trace/tracer.ts';
+import type { WatchAnswer, WatchQuestion } from './watch/types.ts';
 
 /** How long a node may take to answer: if only it can, and when all nodes are asked. */
 const TIMEOUTS_MS = { one: 20_000, all: 3_000 } as const;

@@ -1,8 +1,8 @@
-import { isReserved, type ChannelPrefix } from '../connectors/kit/channel-prefixes.js';
-import type { ResourceManager } from '../connectors/kit/resources/resource-manager.js';
-import type { Broker } from '../core/broker-api.js';
-import { channelName } from '../core/channel-name.js';
-import { BrokerError } from '../core/errors.js';
+import { isReserved, type ChannelPrefix } from '../connectors/kit/channel-prefixes.ts';
+import type { ResourceManager } from '../connectors/kit/resources/resource-manager.ts';
+import type { Broker } from '../core/broker-api.ts';
+import { channelName } from '../core/channel-name.ts';
+import { BrokerError } from '../core/errors.ts';
 
 /**
  * Makes `alias` another name of `channel`; nothing happens when it already is. When it is another channel's name it is taken

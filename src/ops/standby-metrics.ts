@@ -1,8 +1,8 @@
-import type { ClusterStatus } from './cluster-status.js';
-import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.js';
-import type { Metrics } from './metrics.js';
-import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.js';
-import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.js';
+import type { ClusterStatus } from './cluster-status.ts';
+import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.ts';
+import type { Metrics } from './metrics.ts';
+import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
+import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.ts';
 
 export interface StandbyMetricsSources {
   readonly cluster: () => ClusterStatus;

@@ -1,23 +1,23 @@
-import { SystemClock, type Timer } from '../base/clock.js';
-import type { Log } from '../base/log.js';
-import { wildcardExpression } from '../connectors/kit/access/right-patterns.js';
-import type { ChannelPrefix, QueueFeeds } from '../connectors/kit/channel-prefixes.js';
-import type { InternalSubscriptionRecord } from '../connectors/kit/resources/route-records.js';
-import { compilePattern } from '../core/access/policy.js';
-import type { BrokerView } from '../core/broker-api.js';
-import type { ChannelName } from '../core/channel-name.js';
-import type { RegistryEntry } from '../core/registry/types.js';
-import { StorageQuotas } from '../core/storage-quotas/storage-quotas.js';
-import type { QuotasConfig } from './config/quotas.js';
-import type { NodeBus } from '../core/ports/node-bus.js';
+import { SystemClock, type Timer } from '../base/clock.ts';
+import type { Log } from '../base/log.ts';
+import { wildcardExpression } from '../connectors/kit/access/right-patterns.ts';
+import type { ChannelPrefix, QueueFeeds } from '../connectors/kit/channel-prefixes.ts';
+import type { InternalSubscriptionRecord } from '../connectors/kit/resources/route-records.ts';
+import { compilePattern } from '../core/access/policy.ts';
+import type { BrokerView } from '../core/broker-api.ts';
+import type { ChannelName } from '../core/channel-name.ts';
+import type { RegistryEntry } from '../core/registry/types.ts';
+import { StorageQuotas } from '../core/storage-quotas/storage-quotas.ts';
+import type { QuotasConfig } from './config/quotas.ts';
+import type { NodeBus } from '../core/ports/node-bus.ts';
 import {
   deadLetterQueueOf,
   ROUTE_KIND,
   INTERNAL_SUBSCRIPTION_KIND,
   type RouteRecord,
-} from './routes/records.js';
-import { STORAGE_QUOTAS } from './services.js';
-import type { Setbacks } from '../core/ports/setbacks.js';
+} from './routes/records.ts';
+import { STORAGE_QUOTAS } from './services.ts';
+import type { Setbacks } from '../core/ports/setbacks.ts';
 
 /** How often a node asks each other one for its tallies. */
 const POLL_MS = 500;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
-import { Slice } from '../../src/base/slices.js';
-import { urlOf, useServer } from '../support/broker/server.js';
-import { quietTurns } from '../support/harness/turns.js';
+import { Slice } from '../../src/base/slices.ts';
+import { urlOf, useServer } from '../support/broker/server.ts';
+import { quietTurns } from '../support/harness/turns.ts';
 
 describe('a receive whose client leaves before the request has had its turn', () => {
   const server = useServer({ connectors: ['native', 'gcp'], alone: true });

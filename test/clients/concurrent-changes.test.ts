@@ -1,10 +1,10 @@
 import * as sns from '@aws-sdk/client-sns';
 import * as sqs from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../support/protocol-helpers/raw-amqp.js';
-import { urlOf, useServer } from '../support/broker/server.js';
-import { Queues } from './aws/aws-server.js';
-import { queueArn, Topics } from './aws/sns-rig.js';
+import { RawAmqp } from '../support/protocol-helpers/raw-amqp.ts';
+import { urlOf, useServer } from '../support/broker/server.ts';
+import { Queues } from './aws/aws-server.ts';
+import { queueArn, Topics } from './aws/sns-rig.ts';
 
 const CALLS = 40;
 const TIMEOUT_MS = 120_000;

@@ -1,9 +1,9 @@
 import { setMaxListeners } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Client } from '../../bench/growth/client.js';
-import { addBystanders, PATHS, type Path, type Step } from '../../bench/growth/paths.js';
-import { RegistryStore } from '../../src/core/registry/registry-store.js';
-import { useServer } from '../support/broker/server.js';
+import { Client } from '../../bench/growth/client.ts';
+import { addBystanders, PATHS, type Path, type Step } from '../../bench/growth/paths.ts';
+import { RegistryStore } from '../../src/core/registry/registry-store.ts';
+import { useServer } from '../support/broker/server.ts';
 
 const BYSTANDERS = 60;
 const STEPS = 4;

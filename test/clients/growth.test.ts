@@ -1,18 +1,18 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { AMQP_KINDS } from '../../bench/growth/amqp.js';
-import { AWS_KINDS } from '../../bench/growth/aws.js';
-import { Client, type Kind } from '../../bench/growth/client.js';
-import { NATIVE_KINDS } from '../../bench/growth/native.js';
-import { PUBSUB_KINDS } from '../../bench/growth/pubsub.js';
-import { Views } from '../../src/connectors/amqp/management/views/views.js';
-import { PolicySet } from '../../src/connectors/amqp/topology/policy-set.js';
-import { Catalog } from '../../src/connectors/gcp/registry/catalog.js';
-import { TopicSubscriptions } from '../../src/connectors/gcp/registry/topic-subscriptions.js';
-import { channelName } from '../../src/core/channel-name.js';
-import { AliasTable } from '../../src/core/queue/state/alias-table.js';
-import { RegistryStore } from '../../src/core/registry/registry-store.js';
-import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { startServer } from '../support/broker/server.js';
+import { AMQP_KINDS } from '../../bench/growth/amqp.ts';
+import { AWS_KINDS } from '../../bench/growth/aws.ts';
+import { Client, type Kind } from '../../bench/growth/client.ts';
+import { NATIVE_KINDS } from '../../bench/growth/native.ts';
+import { PUBSUB_KINDS } from '../../bench/growth/pubsub.ts';
+import { Views } from '../../src/connectors/amqp/management/views/views.ts';
+import { PolicySet } from '../../src/connectors/amqp/topology/policy-set.ts';
+import { Catalog } from '../../src/connectors/gcp/registry/catalog.ts';
+import { TopicSubscriptions } from '../../src/connectors/gcp/registry/topic-subscriptions.ts';
+import { channelName } from '../../src/core/channel-name.ts';
+import { AliasTable } from '../../src/core/queue/state/alias-table.ts';
+import { RegistryStore } from '../../src/core/registry/registry-store.ts';
+import { MemoryJournal } from '../../src/journal/memory/index.ts';
+import { startServer } from '../support/broker/server.ts';
 
 const KINDS = { ...AWS_KINDS, ...PUBSUB_KINDS, ...AMQP_KINDS, ...NATIVE_KINDS };
 

@@ -1,10 +1,10 @@
 import { ChangeMessageVisibilityCommand, DeleteMessageBatchCommand } from '@aws-sdk/client-sqs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { SdkClients } from '../support/protocol-helpers/sdk-clients.js';
-import { startServer } from '../support/broker/server.js';
-import { PROJECT } from './gcp/clients.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { MemoryJournal } from '../../src/journal/memory/index.ts';
+import { SdkClients } from '../support/protocol-helpers/sdk-clients.ts';
+import { startServer } from '../support/broker/server.ts';
+import { PROJECT } from './gcp/clients.ts';
 
 const journal = new MemoryJournal();
 let running: RunningBroker;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Json } from '../../src/ops/api/responses/json.js';
-import { urlOf, useServer } from '../support/broker/server.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
+import type { Json } from '../../src/ops/api/responses/json.ts';
+import { urlOf, useServer } from '../support/broker/server.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
 
 const server = useServer({ connectors: ['aws', 'mqtt'], alone: true });
 

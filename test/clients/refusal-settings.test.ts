@@ -3,14 +3,14 @@ import { connect as connectTcp } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { connect as connectAmqp, type Channel } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { silentLog, type Log } from '../../src/base/log.js';
-import { TestAuthority } from '../support/harness/certificates.js';
-import { NativeClient } from '../support/protocol-helpers/native-client.js';
-import { RawAmqp } from '../support/protocol-helpers/raw-amqp.js';
-import { startServer, urlOf, type ConnectorName, type ServerOptions } from '../support/broker/server.js';
-import { connectClients, topicName } from './gcp/clients.js';
-import { freePort } from '../support/harness/free-port.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { silentLog, type Log } from '../../src/base/log.ts';
+import { TestAuthority } from '../support/harness/certificates.ts';
+import { NativeClient } from '../support/protocol-helpers/native-client.ts';
+import { RawAmqp } from '../support/protocol-helpers/raw-amqp.ts';
+import { startServer, urlOf, type ConnectorName, type ServerOptions } from '../support/broker/server.ts';
+import { connectClients, topicName } from './gcp/clients.ts';
+import { freePort } from '../support/harness/free-port.ts';
 
 /** Whenever a setting causes a refusal, the answer or a log line names that setting. */
 

@@ -1,16 +1,16 @@
 import { gzipSync } from 'node:zlib';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { manageEntity } from '../../bench/client/service-bus.js';
-import { runAtOnce, Slice } from '../../src/base/slices.js';
-import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.js';
-import { BATCH_HEADER_BYTES } from '../../src/connectors/kafka/wire/batch/header.js';
-import { ErrorCode } from '../../src/connectors/kafka/wire/errors.js';
-import { useServer } from '../support/broker/server.js';
-import { KafkaWireClient } from '../support/protocol-helpers/kafka-wire.js';
-import { emulatorConnectionString } from '../support/protocol-helpers/service-bus.js';
-import { shortenSlices } from '../support/core/short-slices.js';
-import { withPayload } from '../support/kafka/batches.js';
+import { manageEntity } from '../../bench/client/service-bus.ts';
+import { runAtOnce, Slice } from '../../src/base/slices.ts';
+import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.ts';
+import { BATCH_HEADER_BYTES } from '../../src/connectors/kafka/wire/batch/header.ts';
+import { ErrorCode } from '../../src/connectors/kafka/wire/errors.ts';
+import { useServer } from '../support/broker/server.ts';
+import { KafkaWireClient } from '../support/protocol-helpers/kafka-wire.ts';
+import { emulatorConnectionString } from '../support/protocol-helpers/service-bus.ts';
+import { shortenSlices } from '../support/core/short-slices.ts';
+import { withPayload } from '../support/kafka/batches.ts';
 
 describe('a send that takes several turns', () => {
   const server = useServer({ connectors: ['kafka', 'service-bus'] });

@@ -2,15 +2,15 @@ import { once } from 'node:events';
 import { connect } from 'amqplib';
 import rhea, { type Delivery } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { nextTurn } from '../../src/base/turn.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { MemoryJournal } from '../../src/journal/memory/index.js';
-import { startServer } from '../support/broker/server.js';
-import { persistent, RawMqtt } from '../support/protocol-helpers/mqtt-wire.js';
-import { frame, RawStomp } from '../support/protocol-helpers/raw-stomp.js';
-import { shortenSlices } from '../support/core/short-slices.js';
-import { temporaryFolder } from '../support/harness/folder.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { nextTurn } from '../../src/base/turn.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../src/journal/memory/index.ts';
+import { startServer } from '../support/broker/server.ts';
+import { persistent, RawMqtt } from '../support/protocol-helpers/mqtt-wire.ts';
+import { frame, RawStomp } from '../support/protocol-helpers/raw-stomp.ts';
+import { shortenSlices } from '../support/core/short-slices.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 /** As many as an MQTT client may hold. */
 const BODIES = Array.from({ length: 200 }, (_, at) => String(at));

@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { unvaried } from '../explorer/variations/varied-steps.js';
-import { audit } from '../support/history/named-history.js';
-import { Comparison } from './comparison.js';
-import type { AnyStep, Script, Server, Suite } from './suite.js';
-import { mapLines } from './views.js';
+import { unvaried } from '../explorer/variations/varied-steps.ts';
+import { audit } from '../support/history/named-history.ts';
+import { Comparison } from './comparison.ts';
+import type { AnyStep, Script, Server, Suite } from './suite.ts';
+import { mapLines } from './views.ts';
 
 /** The two sides answer with the step's name. Only the reference treats some steps differently. */
 const reference: Server = { endpoints: [], stop: async () => {} };

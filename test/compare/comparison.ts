@@ -1,19 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Effects } from '../explorer/variations/effects.js';
-import { chooseVariations, withoutOneVariation, type Choice } from '../explorer/variations/table.js';
+import { Effects } from '../explorer/variations/effects.ts';
+import { chooseVariations, withoutOneVariation, type Choice } from '../explorer/variations/table.ts';
 import {
   countEffects,
   stepsLeadingTo,
   unvaried,
   type VariedStep,
-} from '../explorer/variations/varied-steps.js';
-import { Patience } from '../support/harness/patience.js';
-import { randomFrom } from '../support/harness/random.js';
-import { formatScript, shorter } from '../support/harness/scripts.js';
-import { PolymqPool } from './polymq-pool.js';
-import { startPolymq } from './polymq.js';
-import type { AnyStep, Outcome, Protocol, Script, Server, Session, Suite } from './suite.js';
-import { differingObservers, formatViews } from './views.js';
+} from '../explorer/variations/varied-steps.ts';
+import { Patience } from '../support/harness/patience.ts';
+import { randomFrom } from '../support/harness/random.ts';
+import { formatScript, shorter } from '../support/harness/scripts.ts';
+import { PolymqPool } from './polymq-pool.ts';
+import { startPolymq } from './polymq.ts';
+import type { AnyStep, Outcome, Protocol, Script, Server, Session, Suite } from './suite.ts';
+import { differingObservers, formatViews } from './views.ts';
 
 interface Pace {
   /** The wait after each step, before the first comparison. */

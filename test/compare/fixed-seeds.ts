@@ -1,15 +1,15 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { chooseVariations } from '../explorer/variations/table.js';
-import { ROOT } from '../explorer/mistakes/sets.js';
-import { clusterMissing } from '../support/deployments/cluster.js';
-import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
-import { Comparison, DRAIN_MS, type Failure } from './comparison.js';
-import { readMistakes } from './mistakes.js';
-import { tamperedSteps, withTampering, type Plant } from './planted.js';
-import { search, seededScripts } from './search.js';
-import type { Protocol, Suite } from './suite.js';
+import { chooseVariations } from '../explorer/variations/table.ts';
+import { ROOT } from '../explorer/mistakes/sets.ts';
+import { clusterMissing } from '../support/deployments/cluster.ts';
+import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.ts';
+import { Comparison, DRAIN_MS, type Failure } from './comparison.ts';
+import { readMistakes } from './mistakes.ts';
+import { tamperedSteps, withTampering, type Plant } from './planted.ts';
+import { search, seededScripts } from './search.ts';
+import type { Protocol, Suite } from './suite.ts';
 
 const TIMEOUT_MS = 900_000;
 const LANES = 4;

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
-import { build, compileModules } from '../explorer/mistakes/builds.js';
-import { readSet, type Mistake } from '../explorer/mistakes/sets.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import type { Comparison, Failure } from './comparison.js';
-import { search, seededScripts } from './search.js';
-import type { Protocol } from './suite.js';
+import { build, compileModules } from '../explorer/mistakes/builds.ts';
+import { readSet, type Mistake } from '../explorer/mistakes/sets.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import type { Comparison, Failure } from './comparison.ts';
+import { search, seededScripts } from './search.ts';
+import type { Protocol } from './suite.ts';
 
 export function readMistakes(protocol: Protocol): readonly Mistake[] {
   return readSet(join(import.meta.dirname, protocol, 'mistakes.json'), undefined);

@@ -1,5 +1,5 @@
 /* Losses and repeats that a test causes in the real broker, behind the backs of a script's clients. */
-import type { AnyStep, Server, Session, SessionOptions, Suite } from './suite.js';
+import type { AnyStep, Server, Session, SessionOptions, Suite } from './suite.ts';
 
 export interface Plant<Step = AnyStep> {
   /** The name of the intended difference that the last step meets. */

@@ -1,6 +1,6 @@
-import { brokerVariations } from '../explorer/variations/start.js';
-import type { Variation } from '../explorer/variations/table.js';
-import type { Server } from './suite.js';
+import { brokerVariations } from '../explorer/variations/start.ts';
+import type { Variation } from '../explorer/variations/table.ts';
+import type { Server } from './suite.ts';
 
 /** Scripts that run side by side need at most two brokers, and shrinking a third. */
 const SERVERS_MAX = 3;

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import type { Effects } from '../explorer/variations/effects.js';
-import { loginOf, preloadFlags, variedEnvironment } from '../explorer/variations/start.js';
-import type { Variation } from '../explorer/variations/table.js';
-import { Cluster } from '../support/deployments/cluster.js';
-import type { Environment } from '../support/deployments/program.js';
-import { SingleProcess } from '../support/deployments/single-process.js';
-import { programArguments } from '../support/broker/process.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { takeInternalErrors } from '../support/harness/internal-errors.js';
-import type { Server } from './suite.js';
+import type { Effects } from '../explorer/variations/effects.ts';
+import { loginOf, preloadFlags, variedEnvironment } from '../explorer/variations/start.ts';
+import type { Variation } from '../explorer/variations/table.ts';
+import { Cluster } from '../support/deployments/cluster.ts';
+import type { Environment } from '../support/deployments/program.ts';
+import { SingleProcess } from '../support/deployments/single-process.ts';
+import { programArguments } from '../support/broker/process.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { takeInternalErrors } from '../support/harness/internal-errors.ts';
+import type { Server } from './suite.ts';
 
 /** The controller, and one for each node. */
 const PARTITIONS = 4;

@@ -1,13 +1,13 @@
 /* `npm run compare`. README.md in this folder describes it. */
 import { readFileSync } from 'node:fs';
 import { Argument, Command } from 'commander';
-import { varyOption, type Choice } from '../explorer/variations/table.js';
-import { clusterMissing } from '../support/deployments/cluster.js';
-import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
-import { Comparison, type Failure } from './comparison.js';
-import { findMistakes, readMistakes } from './mistakes.js';
-import { formatTotals, search, seededScripts } from './search.js';
-import { loadSuite, PROTOCOLS, type Protocol, type Script } from './suite.js';
+import { varyOption, type Choice } from '../explorer/variations/table.ts';
+import { clusterMissing } from '../support/deployments/cluster.ts';
+import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.ts';
+import { Comparison, type Failure } from './comparison.ts';
+import { findMistakes, readMistakes } from './mistakes.ts';
+import { formatTotals, search, seededScripts } from './search.ts';
+import { loadSuite, PROTOCOLS, type Protocol, type Script } from './suite.ts';
 
 const SCRIPTS = 100;
 

@@ -1,5 +1,5 @@
-import type { Comparison, Failure } from './comparison.js';
-import type { Script } from './suite.js';
+import type { Comparison, Failure } from './comparison.ts';
+import type { Script } from './suite.ts';
 
 const SKIPPED_SEEDS_MAX = 10_000;
 

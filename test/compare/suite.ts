@@ -1,11 +1,11 @@
 /* What a protocol gives to the comparison. README.md in this folder explains the parts. */
-import type { Variation, Varied } from '../explorer/variations/table.js';
-import type { VariedStep } from '../explorer/variations/varied-steps.js';
-import type { Endpoint, Login } from '../support/uniform-clients/client.js';
-import type { Environment } from '../support/deployments/program.js';
-import type { History } from '../support/history/history.js';
-import type { Patience } from '../support/harness/patience.js';
-import type { Random } from '../support/harness/random.js';
+import type { Variation, Varied } from '../explorer/variations/table.ts';
+import type { VariedStep } from '../explorer/variations/varied-steps.ts';
+import type { Endpoint, Login } from '../support/uniform-clients/client.ts';
+import type { Environment } from '../support/deployments/program.ts';
+import type { History } from '../support/history/history.ts';
+import type { Patience } from '../support/harness/patience.ts';
+import type { Random } from '../support/harness/random.ts';
 
 export const PROTOCOLS = ['amqp', 'kafka', 'kafka-acls', 'mqtt', 'migration', 'pubsub'] as const;
 export type Protocol = (typeof PROTOCOLS)[number];

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Outcome, View } from './suite.js';
+import type { Outcome, View } from './suite.ts';
 
 const SHOWN_LINES_MAX = 12;
 

@@ -1,12 +1,12 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { connect as connectAmqp, type Message } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { of, type Value } from '../../src/transport/amqp10/types/value.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { LinkClient } from '../support/protocol-helpers/amqp10-links.js';
-import { amqpDriver } from './drivers/amqp.js';
-import { EACH_DRIVER, newName, openQueue, take } from './support/clients.js';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.ts';
+import { of, type Value } from '../../src/transport/amqp10/types/value.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { LinkClient } from '../support/protocol-helpers/amqp10-links.ts';
+import { amqpDriver } from './drivers/amqp.ts';
+import { EACH_DRIVER, newName, openQueue, take } from './support/clients.ts';
 
 const SHORT = '{"text":"grüße✓"}';
 const LONG = JSON.stringify({ text: 'ü'.repeat(200) });

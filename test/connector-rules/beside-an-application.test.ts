@@ -1,7 +1,7 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { afterEach, describe, expect, it } from 'vitest';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { connect, depthOf, EACH_DRIVER, openQueue, takeAll } from './support/clients.js';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { connect, depthOf, EACH_DRIVER, openQueue, takeAll } from './support/clients.ts';
 
 const HOUR_MS = 3_600_000;
 

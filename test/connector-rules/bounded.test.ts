@@ -1,14 +1,14 @@
-import { startBroker, useBroker } from './support/brokers.js';
+import { startBroker, useBroker } from './support/brokers.ts';
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import type { OpenBroker } from '../../src/core/broker.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { isException } from './drivers/driver.js';
-import { DRIVERS } from './drivers/index.js';
-import { connect, depthOf, EACH_DRIVER, openQueue, take } from './support/clients.js';
-import { authentication, loginOf } from './support/logins.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import type { OpenBroker } from '../../src/core/broker.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { isException } from './drivers/driver.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { connect, depthOf, EACH_DRIVER, openQueue, take } from './support/clients.ts';
+import { authentication, loginOf } from './support/logins.ts';
 
 const CONNECTIONS_MAX = 3;
 const DEPTH = 1_000;

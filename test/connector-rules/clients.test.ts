@@ -1,9 +1,9 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Consumer, Delivery } from '../support/uniform-clients/client.js';
-import { PROTOCOLS } from '../support/uniform-clients/index.js';
-import { stompWs } from '../support/uniform-clients/stomp.js';
-import { depthOf, newName } from './support/clients.js';
+import type { Consumer, Delivery } from '../support/uniform-clients/client.ts';
+import { PROTOCOLS } from '../support/uniform-clients/index.ts';
+import { stompWs } from '../support/uniform-clients/stomp.ts';
+import { depthOf, newName } from './support/clients.ts';
 
 /* What the fault suites and the benchmarks need of the rig's clients, beyond the single messages of the other files. */
 

@@ -1,11 +1,11 @@
-import { FREE_PORTS, MAIN, nodeFlags, startBroker } from './support/brokers.js';
+import { FREE_PORTS, MAIN, nodeFlags, startBroker } from './support/brokers.ts';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { folderWith, spawnDev } from '../support/broker/dev.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { isException } from './drivers/driver.js';
-import { DRIVERS } from './drivers/index.js';
-import { connect, depthOf, EACH_DRIVER, takeAll } from './support/clients.js';
+import { folderWith, spawnDev } from '../support/broker/dev.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { isException } from './drivers/driver.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { connect, depthOf, EACH_DRIVER, takeAll } from './support/clients.ts';
 
 const NAME = 'declared';
 

@@ -1,7 +1,7 @@
-import { DESCRIPTORS, useBroker } from './support/brokers.js';
+import { DESCRIPTORS, useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { DRIVERS } from './drivers/index.js';
-import { depthOf, EACH_DRIVER, openQueue, take, takeAll } from './support/clients.js';
+import { DRIVERS } from './drivers/index.ts';
+import { depthOf, EACH_DRIVER, openQueue, take, takeAll } from './support/clients.ts';
 
 describe('the drivers', () => {
   const broker = useBroker();

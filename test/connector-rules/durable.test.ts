@@ -1,11 +1,11 @@
-import { polymq, spawnWithExample, useBroker } from './support/brokers.js';
+import { polymq, spawnWithExample, useBroker } from './support/brokers.ts';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { DRIVERS } from './drivers/index.js';
-import { connect, takeAll } from './support/clients.js';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { connect, takeAll } from './support/clients.ts';
 
 /* The loss of a node needs NATS, and is in test/system/cluster/conformance.test.ts. */
 

@@ -1,9 +1,9 @@
-import { polymq, useBroker } from './support/brokers.js';
+import { polymq, useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import type { Json } from '../../src/ops/api/responses/json.js';
-import { urlOf } from '../support/broker/server.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { connect, EACH_DRIVER, EACH_QUEUE_DRIVER, openQueue, take } from './support/clients.js';
+import type { Json } from '../../src/ops/api/responses/json.ts';
+import { urlOf } from '../support/broker/server.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { connect, EACH_DRIVER, EACH_QUEUE_DRIVER, openQueue, take } from './support/clients.ts';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true', TRACE_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());

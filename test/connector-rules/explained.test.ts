@@ -1,11 +1,11 @@
-import { polymq, useBroker } from './support/brokers.js';
+import { polymq, useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../support/broker/server.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { isException } from './drivers/driver.js';
-import { connect, depthOf, EACH_QUEUE_DRIVER, newName, openQueue, take, takeAll } from './support/clients.js';
-import { DRIVERS } from './drivers/index.js';
-import { authentication, loginOf } from './support/logins.js';
+import { urlOf } from '../support/broker/server.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { isException } from './drivers/driver.ts';
+import { connect, depthOf, EACH_QUEUE_DRIVER, newName, openQueue, take, takeAll } from './support/clients.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { authentication, loginOf } from './support/logins.ts';
 
 interface TraceEvent {
   readonly event: string;

@@ -1,12 +1,12 @@
-import { DESCRIPTORS, spawnWithExample, startBroker, supportUrl } from './support/brokers.js';
+import { DESCRIPTORS, spawnWithExample, startBroker, supportUrl } from './support/brokers.ts';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import { folderWith } from '../support/broker/dev.js';
-import { DRIVERS } from './drivers/index.js';
-import { stompDriver } from './drivers/stomp.js';
-import { openQueue } from './support/clients.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { folderWith } from '../support/broker/dev.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { stompDriver } from './drivers/stomp.ts';
+import { openQueue } from './support/clients.ts';
 
 /** The others have released metrics that are reported while they are unused. */
 const WITHOUT_IDLE_METRICS = DESCRIPTORS.filter(({ code }) => code.unrecordedKinds === undefined);

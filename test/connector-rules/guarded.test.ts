@@ -1,9 +1,9 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { TestAuthority } from '../support/harness/certificates.js';
-import type { Client, Login } from './drivers/driver.js';
-import { connect, depthOf, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.js';
-import { authentication, loginOf } from './support/logins.js';
+import { TestAuthority } from '../support/harness/certificates.ts';
+import type { Client, Login } from './drivers/driver.ts';
+import { connect, depthOf, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.ts';
+import { authentication, loginOf } from './support/logins.ts';
 
 const [owner, reader, writer, stranger] = [
   await loginOf('owner'),

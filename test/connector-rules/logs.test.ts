@@ -1,8 +1,8 @@
-import { polymq, useBroker } from './support/brokers.js';
+import { polymq, useBroker } from './support/brokers.ts';
 import { afterEach, describe, expect, it } from 'vitest';
-import { urlOf } from '../support/broker/server.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { connect, depthOf, EACH_LOG_DRIVER, openQueue, take, takeAll } from './support/clients.js';
+import { urlOf } from '../support/broker/server.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { connect, depthOf, EACH_LOG_DRIVER, openQueue, take, takeAll } from './support/clients.ts';
 
 /* For a log, these tests replace those of the other files that need a queue. */
 

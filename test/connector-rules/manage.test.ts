@@ -1,4 +1,4 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
@@ -6,10 +6,10 @@ import { ServiceBusAdministrationClient } from '@azure/service-bus';
 import { connect as connectAmqp } from 'amqplib';
 import { ConfigResourceTypes, Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { GatedClient, PolicyGate } from '../../src/core/access/gatekeeper.js';
-import type { Client, Login } from './drivers/driver.js';
-import { connect, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.js';
-import { authentication, loginOf } from './support/logins.js';
+import { GatedClient, PolicyGate } from '../../src/core/access/gatekeeper.ts';
+import type { Client, Login } from './drivers/driver.ts';
+import { connect, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.ts';
+import { authentication, loginOf } from './support/logins.ts';
 
 const owner = await loginOf('owner');
 const sender = await loginOf('sender');

@@ -1,9 +1,9 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { connect as connectAmqp } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { SystemClock } from '../../src/base/clock.js';
-import { connect, depthOf, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.js';
-import { authentication, loginOf } from './support/logins.js';
+import { SystemClock } from '../../src/base/clock.ts';
+import { connect, depthOf, EACH_DRIVER, newName, openQueue, takeAll } from './support/clients.ts';
+import { authentication, loginOf } from './support/logins.ts';
 
 /** Its timers run, but its time stands still on request. No quota recovers then, however slow the machine is. */
 class StoppableClock extends SystemClock {

@@ -1,11 +1,11 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { USED_KIND } from '../../src/connectors/kit/hosting/protocol-use.js';
-import { AdminApi, pathOf } from '../support/protocol-helpers/admin-api.js';
-import { scaled } from '../support/harness/switches.js';
-import type { Client, Driver } from './drivers/driver.js';
-import { DRIVERS } from './drivers/index.js';
-import { EACH_DRIVER, partnersOf, take } from './support/clients.js';
+import { USED_KIND } from '../../src/connectors/kit/hosting/protocol-use.ts';
+import { AdminApi, pathOf } from '../support/protocol-helpers/admin-api.ts';
+import { scaled } from '../support/harness/switches.ts';
+import type { Client, Driver } from './drivers/driver.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { EACH_DRIVER, partnersOf, take } from './support/clients.ts';
 
 const BODY = '{"text":"grüße✓"}';
 

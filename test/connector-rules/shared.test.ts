@@ -1,8 +1,8 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { scaled } from '../support/harness/switches.js';
-import { isException, type Driver, type Received } from './drivers/driver.js';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { scaled } from '../support/harness/switches.ts';
+import { isException, type Driver, type Received } from './drivers/driver.ts';
 import {
   connect,
   depthOf,
@@ -11,7 +11,7 @@ import {
   openQueue,
   partnersOf,
   take,
-} from './support/clients.js';
+} from './support/clients.ts';
 
 const BODY = '{"text":"grüße✓"}';
 

@@ -1,10 +1,10 @@
-import { startBroker, useBroker } from './support/brokers.js';
+import { startBroker, useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { folderWith } from '../support/broker/dev.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { DRIVERS } from './drivers/index.js';
-import { connect, depthOf, openQueue, take, takeAll } from './support/clients.js';
-import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from './support/storage-quotas.js';
+import { folderWith } from '../support/broker/dev.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { DRIVERS } from './drivers/index.ts';
+import { connect, depthOf, openQueue, take, takeAll } from './support/clients.ts';
+import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from './support/storage-quotas.ts';
 
 const CASES = DRIVERS.map((driver, i) => ({ driver, name: `team-${i}-x`, routed: `routed-${i}-x` }));
 const QUOTAS_STORAGE = JSON.stringify(quotasFor(CASES.flatMap(({ name, routed }) => [name, routed])));

@@ -1,7 +1,7 @@
-import { useBroker } from './support/brokers.js';
+import { useBroker } from './support/brokers.ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import { isException } from './drivers/driver.js';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import { isException } from './drivers/driver.ts';
 import {
   connect,
   depthOf,
@@ -10,7 +10,7 @@ import {
   openQueue,
   take,
   takeAll,
-} from './support/clients.js';
+} from './support/clients.ts';
 
 const HOUR_MS = 3_600_000;
 

@@ -1,9 +1,9 @@
-import { polymq, useBroker } from './support/brokers.js';
+import { polymq, useBroker } from './support/brokers.ts';
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../support/broker/server.js';
-import { AdminApi } from '../support/protocol-helpers/admin-api.js';
-import type { Driver } from './drivers/driver.js';
-import { EACH_DRIVER, EACH_QUEUE_DRIVER, openQueue } from './support/clients.js';
+import { urlOf } from '../support/broker/server.ts';
+import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import type { Driver } from './drivers/driver.ts';
+import { EACH_DRIVER, EACH_QUEUE_DRIVER, openQueue } from './support/clients.ts';
 
 /* The console needs a browser, and is in test/system/browser/conformance.test.ts. */
 

@@ -1,14 +1,14 @@
-import { polymq, startBroker, useBroker } from './support/brokers.js';
+import { polymq, startBroker, useBroker } from './support/brokers.ts';
 import { gzipSync } from 'node:zlib';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelName } from '../../src/core/channel-name.js';
-import { MessageEvents } from '../../src/core/ports/observer.js';
-import { WATCH_LIMITS } from '../../src/ops/watch/types.js';
-import { urlOf } from '../support/broker/server.js';
-import { AdminApi, pathOf } from '../support/protocol-helpers/admin-api.js';
-import { openWatch } from '../support/protocol-helpers/watch.js';
-import { EACH_DRIVER, openQueue, takeAll } from './support/clients.js';
+import { channelName } from '../../src/core/channel-name.ts';
+import { MessageEvents } from '../../src/core/ports/observer.ts';
+import { WATCH_LIMITS } from '../../src/ops/watch/types.ts';
+import { urlOf } from '../support/broker/server.ts';
+import { AdminApi, pathOf } from '../support/protocol-helpers/admin-api.ts';
+import { openWatch } from '../support/protocol-helpers/watch.ts';
+import { EACH_DRIVER, openQueue, takeAll } from './support/clients.ts';
 
 const broker = useBroker({ CONNECTORS_NATIVE_QUEUES: 'large,flood,tailed' });
 const api = (): AdminApi => new AdminApi(broker());

@@ -2,10 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { native } from '../support/uniform-clients/native.js';
-import { Probe } from '../support/workload/probe.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { programArguments, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
+import { native } from '../support/uniform-clients/native.ts';
+import { Probe } from '../support/workload/probe.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { programArguments, spawnBroker, type BrokerProcess } from '../support/broker/process.ts';
 
 const MESSAGES = 300;
 

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { amqp } from '../support/uniform-clients/amqp.js';
-import { native } from '../support/uniform-clients/native.js';
-import { pubSub } from '../support/uniform-clients/pubsub.js';
-import { sqs } from '../support/uniform-clients/sqs.js';
-import { until } from '../support/harness/patience.js';
-import { Probe } from '../support/workload/probe.js';
-import { spawnBroker, type BrokerProcess } from '../support/broker/process.js';
-import { makeSmallDisk, smallDiskFault, type SmallDisk } from './small-disk.js';
+import { amqp } from '../support/uniform-clients/amqp.ts';
+import { native } from '../support/uniform-clients/native.ts';
+import { pubSub } from '../support/uniform-clients/pubsub.ts';
+import { sqs } from '../support/uniform-clients/sqs.ts';
+import { until } from '../support/harness/patience.ts';
+import { Probe } from '../support/workload/probe.ts';
+import { spawnBroker, type BrokerProcess } from '../support/broker/process.ts';
+import { makeSmallDisk, smallDiskFault, type SmallDisk } from './small-disk.ts';
 
 const MIB = 1024 * 1024;
 const DISK_MIB = 256;

@@ -1,14 +1,14 @@
 import { CreateQueueCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
+import type { RunningBroker } from '../../src/app/index.ts';
 import {
   createMemoryJournal,
   type MemoryFaults,
   type MemoryJournal,
-} from '../../src/journal/memory/index.js';
-import { NativeClient } from '../support/protocol-helpers/native-client.js';
-import { RawAmqp } from '../support/protocol-helpers/raw-amqp.js';
-import { startServer, urlOf } from '../support/broker/server.js';
+} from '../../src/journal/memory/index.ts';
+import { NativeClient } from '../support/protocol-helpers/native-client.ts';
+import { RawAmqp } from '../support/protocol-helpers/raw-amqp.ts';
+import { startServer, urlOf } from '../support/broker/server.ts';
 
 const BODY = '0123456789';
 /** The memory limit for pending writes, which is enough for a few hundred calls. */

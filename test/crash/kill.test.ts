@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { runKills } from './kills.js';
-import { sampled, scaledTimeout, seedOr } from '../support/harness/switches.js';
+import { runKills } from './kills.ts';
+import { sampled, scaledTimeout, seedOr } from '../support/harness/switches.ts';
 
 const KILLS = sampled(25);
 /** The seed changes daily. A failure in CI can be repeated on the same day, and more seeds are covered over time. */

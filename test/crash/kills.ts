@@ -1,17 +1,17 @@
 import { cpSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SeededIds } from '../../src/base/ids.js';
-import { PROTOCOLS } from '../support/uniform-clients/index.js';
-import { pubSub } from '../support/uniform-clients/pubsub.js';
-import { sns } from '../support/uniform-clients/sns.js';
-import { suffer } from '../support/deployments/faults.js';
-import { SingleProcess } from '../support/deployments/single-process.js';
-import { StallWatch } from '../support/harness/stall-watch.js';
-import { nameOf, type FlowOptions } from '../support/workload/flow.js';
-import { Troubles, Worker } from '../support/workload/worker.js';
-import { Workload } from '../support/workload/workload.js';
-import { checkInternalErrors } from '../support/harness/internal-errors.js';
-import { createScenarios, type Scenario } from './scenarios.js';
+import { SeededIds } from '../../src/base/ids.ts';
+import { PROTOCOLS } from '../support/uniform-clients/index.ts';
+import { pubSub } from '../support/uniform-clients/pubsub.ts';
+import { sns } from '../support/uniform-clients/sns.ts';
+import { suffer } from '../support/deployments/faults.ts';
+import { SingleProcess } from '../support/deployments/single-process.ts';
+import { StallWatch } from '../support/harness/stall-watch.ts';
+import { nameOf, type FlowOptions } from '../support/workload/flow.ts';
+import { Troubles, Worker } from '../support/workload/worker.ts';
+import { Workload } from '../support/workload/workload.ts';
+import { checkInternalErrors } from '../support/harness/internal-errors.ts';
+import { createScenarios, type Scenario } from './scenarios.ts';
 
 export interface KillOptions {
   readonly kills: number;

@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { chmodSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { spawnBroker } from '../support/broker/process.js';
-import { makeSmallDisk, smallDiskFault } from './small-disk.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { spawnBroker } from '../support/broker/process.ts';
+import { makeSmallDisk, smallDiskFault } from './small-disk.ts';
 
 describe('the store directory cannot be written to', () => {
   const cleanups: (() => void)[] = [];

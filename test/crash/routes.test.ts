@@ -1,14 +1,14 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../src/app/read-config.js';
-import { startPolymq } from '../../src/app/start.js';
-import { Cluster, clusterMissing } from '../support/deployments/cluster.js';
-import { SingleProcess } from '../support/deployments/single-process.js';
-import { loopbackEnvironment } from '../support/broker/process.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { backUp, transfer } from './ledgers/copies.js';
-import { createRoutes, createTargets, deleteRoutes, RouteLedger } from './ledgers/routes.js';
+import { readConfig } from '../../src/app/read-config.ts';
+import { startPolymq } from '../../src/app/start.ts';
+import { Cluster, clusterMissing } from '../support/deployments/cluster.ts';
+import { SingleProcess } from '../support/deployments/single-process.ts';
+import { loopbackEnvironment } from '../support/broker/process.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { backUp, transfer } from './ledgers/copies.ts';
+import { createRoutes, createTargets, deleteRoutes, RouteLedger } from './ledgers/routes.ts';
 
 describe('Routes deliver every confirmed message once, in the order of its key', () => {
   const folder = temporaryFolder();

@@ -1,6 +1,6 @@
 // Runs the kill test for any number of kills: `npm run fault -- kills --kills 1000 --seed 7 --lanes 2 --only sqs,amqp`.
 import { parseArgs } from 'node:util';
-import { runKills } from './kills.js';
+import { runKills } from './kills.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,13 +1,13 @@
 /* What the kill test does beside sending and consuming. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { SeededIds } from '../../src/base/ids.js';
-import type { Client, Protocol } from '../support/uniform-clients/client.js';
-import { native } from '../support/uniform-clients/native.js';
-import { sqs } from '../support/uniform-clients/sqs.js';
-import type { Deployment } from '../support/deployments/deployment.js';
-import { History } from '../support/history/history.js';
-import { Transaction } from '../support/history/types.js';
-import { Violation } from '../support/history/violation.js';
+import type { SeededIds } from '../../src/base/ids.ts';
+import type { Client, Protocol } from '../support/uniform-clients/client.ts';
+import { native } from '../support/uniform-clients/native.ts';
+import { sqs } from '../support/uniform-clients/sqs.ts';
+import type { Deployment } from '../support/deployments/deployment.ts';
+import { History } from '../support/history/history.ts';
+import { Transaction } from '../support/history/types.ts';
+import { Violation } from '../support/history/violation.ts';
 
 const BODY_BYTES = 1_024;
 const PURGED_BATCH = 200;

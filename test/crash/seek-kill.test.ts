@@ -1,9 +1,9 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import { connectClients, subscriptionName, topicName, type Clients } from '../clients/gcp/clients.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { spawnBroker } from '../support/broker/process.js';
-import { randomFrom } from '../support/harness/random.js';
-import { scaled, seedOr } from '../support/harness/switches.js';
+import { connectClients, subscriptionName, topicName, type Clients } from '../clients/gcp/clients.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { spawnBroker } from '../support/broker/process.ts';
+import { randomFrom } from '../support/harness/random.ts';
+import { scaled, seedOr } from '../support/harness/switches.ts';
 
 const KILLS = scaled(2);
 const KEYS = 5;

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../support/harness/folder.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../support/broker/process.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../support/broker/process.ts';
 
 /** Makes the holder of the lock look like a process on the other side of a virtual machine's shared folder. */
 function moveHolderToAnotherMachine(store: string): void {

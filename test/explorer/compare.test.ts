@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { compare, type Received } from './compare.js';
-import type { Expected } from './model/copy.js';
+import { compare, type Received } from './compare.ts';
+import type { Expected } from './model/copy.ts';
 
 const first: Expected = { body: '#1', key: 'k1', id: 'a', attributes: [['total', '7', 'int']], lane: 'k1' };
 const second: Expected = {

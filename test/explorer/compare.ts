@@ -1,7 +1,7 @@
 /* Compares what a client has received with what the model expects. */
-import { Violation as RigViolation, type Verdict as MessageVerdict } from '../support/history/violation.js';
-import type { Envelope, Expected } from './model/copy.js';
-import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.js';
+import { Violation as RigViolation, type Verdict as MessageVerdict } from '../support/history/violation.ts';
+import type { Envelope, Expected } from './model/copy.ts';
+import { fromBytes, PROPERTIES, type Attribute, type Message } from './script.ts';
 
 export type Verdict =
   | MessageVerdict

@@ -1,11 +1,11 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { natsMissing } from '../support/cluster/nats-server.js';
-import { formatScript } from '../support/harness/scripts.js';
-import { sampled, SCALE, scaled, seedOr } from '../support/harness/switches.js';
-import { nativeClient } from './clients/native.js';
-import { Explorer, formatFailure } from './explorer.js';
-import { DEAD_LETTER_WAYS, EXCHANGE_WAYS, PUBLISH_WAYS } from './race-script.js';
-import type { Message, Script } from './script.js';
+import { natsMissing } from '../support/cluster/nats-server.ts';
+import { formatScript } from '../support/harness/scripts.ts';
+import { sampled, SCALE, scaled, seedOr } from '../support/harness/switches.ts';
+import { nativeClient } from './clients/native.ts';
+import { Explorer, formatFailure } from './explorer.ts';
+import { DEAD_LETTER_WAYS, EXCHANGE_WAYS, PUBLISH_WAYS } from './race-script.ts';
+import type { Message, Script } from './script.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 

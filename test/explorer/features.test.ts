@@ -1,8 +1,8 @@
 /* The first seeds, which are all that a short run takes, have no quota and no version of RabbitMQ, and few share groups. */
 import { afterAll, expect, it } from 'vitest';
-import { Explorer, formatFailure } from './explorer.js';
-import { hasShape } from './generate/compose.js';
-import { thinned } from '../support/harness/switches.js';
+import { Explorer, formatFailure } from './explorer.ts';
+import { hasShape } from './generate/compose.ts';
+import { thinned } from '../support/harness/switches.ts';
 
 const explorer = new Explorer();
 afterAll(() => explorer.close());

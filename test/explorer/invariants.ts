@@ -1,16 +1,16 @@
 /* What must become true after every step. The next step begins only then. */
-import { CLIENTS } from './clients/index.js';
-import { compare, Violation } from './compare.js';
-import { excuse } from './known-faults.js';
-import { hasStarted, SHARE_GROUP } from './model/kinds/kafka-share.js';
-import { QUOTA } from './model/capped.js';
-import { fillAt, fillOf } from './model/quota.js';
-import { routeName } from './model/kinds/routes.js';
-import { kindName } from './model/model.js';
-import { seenBy } from './model/views.js';
-import { backlogHolder } from './model/routes/move.js';
-import type { World } from './world/world.js';
-import { checkDeliveries, checkTestKit } from './test-kit.js';
+import { CLIENTS } from './clients/index.ts';
+import { compare, Violation } from './compare.ts';
+import { excuse } from './known-faults.ts';
+import { hasStarted, SHARE_GROUP } from './model/kinds/kafka-share.ts';
+import { QUOTA } from './model/capped.ts';
+import { fillAt, fillOf } from './model/quota.ts';
+import { routeName } from './model/kinds/routes.ts';
+import { kindName } from './model/model.ts';
+import { seenBy } from './model/views.ts';
+import { backlogHolder } from './model/routes/move.ts';
+import type { World } from './world/world.ts';
+import { checkDeliveries, checkTestKit } from './test-kit.ts';
 
 type Invariant = (world: World) => Promise<Violation | undefined>;
 

@@ -1,7 +1,7 @@
 /* The faults of the broker that the explorer passes over, unless it runs with `--no-exceptions`. The model itself knows nothing of them. */
-import type { Copy, Expected } from './model/copy.js';
-import type { Model } from './model/model.js';
-import type { Step } from './script.js';
+import type { Copy, Expected } from './model/copy.ts';
+import type { Model } from './model/model.ts';
+import type { Step } from './script.ts';
 
 export interface KnownFault {
   readonly name: string;

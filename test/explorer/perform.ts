@@ -1,20 +1,20 @@
 /* What each step does to the broker. The model has already taken the step, and has predicted what the client sees. */
-import { deleteIfEmpty } from './clients/amqp.js';
-import { replayArchive, replayTopic } from './clients/aws.js';
-import { readRetained } from './clients/mqtt.js';
-import { CLIENTS } from './clients/index.js';
-import { commitOffsets, consumeInGroup } from './clients/kafka.js';
-import { createSnapshot, seekSubscription } from './clients/pubsub.js';
-import { compare, formatMessage, Violation, type Received } from './compare.js';
-import { converse } from './conversations/index.js';
-import { countQueues } from './invariants.js';
-import { excuse } from './known-faults.js';
-import { kindName } from './model/model.js';
-import { drainingClient } from './model/routes/drain.js';
-import type { Prediction } from './model/steps.js';
-import { retire } from './races/retirement.js';
-import { startTraffic } from './races/traffic.js';
-import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.js';
+import { deleteIfEmpty } from './clients/amqp.ts';
+import { replayArchive, replayTopic } from './clients/aws.ts';
+import { readRetained } from './clients/mqtt.ts';
+import { CLIENTS } from './clients/index.ts';
+import { commitOffsets, consumeInGroup } from './clients/kafka.ts';
+import { createSnapshot, seekSubscription } from './clients/pubsub.ts';
+import { compare, formatMessage, Violation, type Received } from './compare.ts';
+import { converse } from './conversations/index.ts';
+import { countQueues } from './invariants.ts';
+import { excuse } from './known-faults.ts';
+import { kindName } from './model/model.ts';
+import { drainingClient } from './model/routes/drain.ts';
+import type { Prediction } from './model/steps.ts';
+import { retire } from './races/retirement.ts';
+import { startTraffic } from './races/traffic.ts';
+import { EXPIRE_MINUTES, MINUTE_MS, type Send, type Step, type StepName } from './script.ts';
 import {
   awaitShovels,
   createResource,
@@ -22,10 +22,10 @@ import {
   deleteResource,
   editResource,
   purgeResource,
-} from './world/resources.js';
-import { holdAndLeave, registerSchemas } from './world/route-steps.js';
-import type { World } from './world/world.js';
-import { checkDeliveries } from './test-kit.js';
+} from './world/resources.ts';
+import { holdAndLeave, registerSchemas } from './world/route-steps.ts';
+import type { World } from './world/world.ts';
+import { checkDeliveries } from './test-kit.ts';
 
 function raise(violation: Violation | undefined): void {
   if (violation) throw violation;

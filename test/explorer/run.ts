@@ -1,15 +1,15 @@
 /* `npm run explore`. README.md in this folder describes it. */
 import { readFileSync } from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
-import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.js';
-import { Explorer, formatFailure, type Failure } from './explorer.js';
-import { conversationSeeds, hasShape } from './generate/compose.js';
-import { SEEDS_PER_SETUP } from './generate/scripts.js';
-import { SHAPES } from './generate/shapes/index.js';
-import { KNOWN_FAULTS } from './known-faults.js';
-import { MINUTE_MS, type Script } from './script.js';
-import { Effects } from './variations/effects.js';
-import { varyOption, type Choice } from './variations/table.js';
+import { parseBuild, parseNumber, randomSeed, saveScript } from '../support/harness/scripts.ts';
+import { Explorer, formatFailure, type Failure } from './explorer.ts';
+import { conversationSeeds, hasShape } from './generate/compose.ts';
+import { SEEDS_PER_SETUP } from './generate/scripts.ts';
+import { SHAPES } from './generate/shapes/index.ts';
+import { KNOWN_FAULTS } from './known-faults.ts';
+import { MINUTE_MS, type Script } from './script.ts';
+import { Effects } from './variations/effects.ts';
+import { varyOption, type Choice } from './variations/table.ts';
 
 interface Flags {
   readonly seed?: number;

@@ -1,9 +1,9 @@
 /* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
-import type { Filter, Options } from './options.js';
-import type { Busy, Retirement } from './race-script.js';
-import type { RouteOptions, RouteSteps } from './route-script.js';
-import type { ShareOptions } from './share-options.js';
-import type { Varied } from './variations/table.js';
+import type { Filter, Options } from './options.ts';
+import type { Busy, Retirement } from './race-script.ts';
+import type { RouteOptions, RouteSteps } from './route-script.ts';
+import type { ShareOptions } from './share-options.ts';
+import type { Varied } from './variations/table.ts';
 
 export type Protocol = 'aws' | 'pubsub' | 'amqp' | 'servicebus' | 'kafka' | 'mqtt' | 'native';
 

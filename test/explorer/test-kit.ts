@@ -1,10 +1,10 @@
 /* Compares the test kit's answers with the model, which the clients have confirmed. "Cannot know" is never wrong. */
 import { isUtf8 } from 'node:buffer';
-import { Violation, type Received } from './compare.js';
-import type { Copy } from './model/copy.js';
-import { toBytes, type Resource } from './script.js';
-import { HttpError } from './world/broker.js';
-import type { World } from './world/world.js';
+import { Violation, type Received } from './compare.ts';
+import type { Copy } from './model/copy.ts';
+import { toBytes, type Resource } from './script.ts';
+import { HttpError } from './world/broker.ts';
+import type { World } from './world/world.ts';
 
 const COMPARED_BYTES_MAX = 4096;
 /** The outcomes which say that no copy is left in a queue. */

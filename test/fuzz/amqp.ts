@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { CommandReader } from '../../src/connectors/amqp/wire/command-reader.js';
-import { TABLE_DEPTH_MAX } from '../../src/connectors/amqp/wire/field-table.js';
-import { FrameParser } from '../../src/connectors/amqp/wire/frame-parser.js';
+import { CommandReader } from '../../src/connectors/amqp/wire/command-reader.ts';
+import { TABLE_DEPTH_MAX } from '../../src/connectors/amqp/wire/field-table.ts';
+import { FrameParser } from '../../src/connectors/amqp/wire/frame-parser.ts';
 import {
   CLASS_BASIC,
   FRAME_BODY,
@@ -9,17 +9,17 @@ import {
   FRAME_HEADER,
   FRAME_METHOD,
   HEARTBEAT_FRAME,
-} from '../../src/connectors/amqp/wire/frames.js';
-import { encodeMethod } from '../../src/connectors/amqp/wire/method-codec.js';
-import { METHODS, shapeOf, type FieldType, type MethodName } from '../../src/connectors/amqp/wire/methods.js';
+} from '../../src/connectors/amqp/wire/frames.ts';
+import { encodeMethod } from '../../src/connectors/amqp/wire/method-codec.ts';
+import { METHODS, shapeOf, type FieldType, type MethodName } from '../../src/connectors/amqp/wire/methods.ts';
 import {
   decodeProperties,
   encodeProperties,
   PROPERTY_ORDER,
-} from '../../src/connectors/amqp/wire/properties.js';
-import { scanProperties } from '../../src/connectors/amqp/wire/property-scan.js';
-import { ReplyError } from '../../src/connectors/amqp/wire/reply.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+} from '../../src/connectors/amqp/wire/properties.ts';
+import { scanProperties } from '../../src/connectors/amqp/wire/property-scan.ts';
+import { ReplyError } from '../../src/connectors/amqp/wire/reply.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 const BODY_BYTES_MAX = 100;
 const FRAME_BYTES_MAX = 131_072;

@@ -1,21 +1,21 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { BodyBudget } from '../../src/base/body-budget.js';
-import { ManualClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { nextTurn } from '../../src/base/turn.js';
-import { serveConnection } from '../../src/transport/amqp10/connection.js';
-import { stateValue } from '../../src/transport/amqp10/delivery-state.js';
-import { AMQP_HEADER, SASL_HEADER } from '../../src/transport/amqp10/frames/frame-reader.js';
-import { encodeMessage } from '../../src/transport/amqp10/message/build.js';
-import { decodeValue } from '../../src/transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../src/transport/amqp10/types/encoder.js';
-import { AmqpError } from '../../src/transport/amqp10/types/errors.js';
-import { NULL, of, type Value } from '../../src/transport/amqp10/types/value.js';
-import { MemoryStream } from '../support/amqp10/memory-stream.js';
-import { QueueDialects } from '../support/amqp10/queue-dialect.js';
-import { randomValue } from '../support/amqp10/random-value.js';
-import { attachFields, frameBytes, WireClient } from '../support/protocol-helpers/amqp10-wire.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { BodyBudget } from '../../src/base/body-budget.ts';
+import { ManualClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { nextTurn } from '../../src/base/turn.ts';
+import { serveConnection } from '../../src/transport/amqp10/connection.ts';
+import { stateValue } from '../../src/transport/amqp10/delivery-state.ts';
+import { AMQP_HEADER, SASL_HEADER } from '../../src/transport/amqp10/frames/frame-reader.ts';
+import { encodeMessage } from '../../src/transport/amqp10/message/build.ts';
+import { decodeValue } from '../../src/transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../src/transport/amqp10/types/encoder.ts';
+import { AmqpError } from '../../src/transport/amqp10/types/errors.ts';
+import { NULL, of, type Value } from '../../src/transport/amqp10/types/value.ts';
+import { MemoryStream } from '../support/amqp10/memory-stream.ts';
+import { QueueDialects } from '../support/amqp10/queue-dialect.ts';
+import { randomValue } from '../support/amqp10/random-value.ts';
+import { attachFields, frameBytes, WireClient } from '../support/protocol-helpers/amqp10-wire.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 function damaged(m: Mutator, input: Buffer, rounds: number): Buffer {
   const bytes = Buffer.from(input);

@@ -1,5 +1,5 @@
 // Fuzz cases that misbehave on their third call, for testing `runFuzzer`.
-import type { FuzzCase } from './mutator.js';
+import type { FuzzCase } from './mutator.ts';
 
 function onThirdCall(misbehave: () => unknown): FuzzCase {
   let calls = 0;

@@ -1,7 +1,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
-import { GrpcError } from '../../src/transport/grpc/status-codes.js';
-import { MessageReader, type Compression } from '../../src/transport/grpc/message-reader.js';
-import { attempt, type FuzzCase } from './mutator.js';
+import { GrpcError } from '../../src/transport/grpc/status-codes.ts';
+import { MessageReader, type Compression } from '../../src/transport/grpc/message-reader.ts';
+import { attempt, type FuzzCase } from './mutator.ts';
 
 const MESSAGE_BYTES_MAX = 300;
 

@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { HpackDecoder } from '../../src/transport/http2/hpack-decoder.js';
-import { integer } from '../../src/transport/http2/hpack-encoder.js';
-import { HUFFMAN_CODES, huffmanCodeLength } from '../../src/transport/http2/huffman.js';
-import { ConnectionError, ErrorCode } from '../../src/transport/http2/protocol.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { HpackDecoder } from '../../src/transport/http2/hpack-decoder.ts';
+import { integer } from '../../src/transport/http2/hpack-encoder.ts';
+import { HUFFMAN_CODES, huffmanCodeLength } from '../../src/transport/http2/huffman.ts';
+import { ConnectionError, ErrorCode } from '../../src/transport/http2/protocol.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 export type Field = readonly [name: string, value: string];
 

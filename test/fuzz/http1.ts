@@ -2,9 +2,9 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createServer, type IncomingMessage } from 'node:http';
 import { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { HttpRefusal } from '../../src/transport/http1/refusal.js';
-import { RequestParser } from '../../src/transport/http1/request-parser.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { HttpRefusal } from '../../src/transport/http1/refusal.ts';
+import { RequestParser } from '../../src/transport/http1/request-parser.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 const LIMITS = { headerBytesMax: 1024, bodyBytesMax: 4096 };
 /** Fields that make the end of a request ambiguous, or its head too large. */

@@ -1,24 +1,24 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.js';
+import { buildBatch } from '../../src/connectors/kafka/wire/batch/build.ts';
 import {
   AT,
   BATCH_HEADER_BYTES,
   splitBatches,
   updateCrc,
-} from '../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords, type KafkaRecord } from '../../src/connectors/kafka/wire/batch/records.js';
-import { validateBatch } from '../../src/connectors/kafka/wire/batch/validate.js';
+} from '../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords, type KafkaRecord } from '../../src/connectors/kafka/wire/batch/records.ts';
+import { validateBatch } from '../../src/connectors/kafka/wire/batch/validate.ts';
 import {
   APIS,
   decodeRequest,
   encodeRequest,
   readRequestHeader,
   type Api,
-} from '../../src/connectors/kafka/wire/codec.js';
-import { KafkaError, MalformedRequest } from '../../src/connectors/kafka/wire/errors.js';
-import { javaBytes, sampleRecords, withPayload } from '../support/kafka/batches.js';
-import { randomMessage } from '../support/kafka/random-message.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+} from '../../src/connectors/kafka/wire/codec.ts';
+import { KafkaError, MalformedRequest } from '../../src/connectors/kafka/wire/errors.ts';
+import { javaBytes, sampleRecords, withPayload } from '../support/kafka/batches.ts';
+import { randomMessage } from '../support/kafka/random-message.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 const DECOMPRESSED_BYTES_MAX = 2 ** 18;
 const FEW_RECORDS = sampleRecords(8);

@@ -1,14 +1,14 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { generate, type IPublishPacket, type Packet as ForeignPacket } from 'mqtt-packet';
-import { FilterTree } from '../../src/connectors/mqtt/topics/filter-tree.js';
-import { literalPrefix, matcherOf } from '../../src/connectors/mqtt/topics/filters.js';
-import { decodePacket } from '../../src/connectors/mqtt/wire/decode.js';
-import { encodePublish } from '../../src/connectors/mqtt/wire/encode.js';
-import { Framer } from '../../src/connectors/mqtt/wire/framing.js';
-import type { Packet, Publish, Qos, Version } from '../../src/connectors/mqtt/wire/packets.js';
-import { readForwarded } from '../../src/connectors/mqtt/wire/properties.js';
-import { MqttError } from '../../src/connectors/mqtt/wire/reasons.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { FilterTree } from '../../src/connectors/mqtt/topics/filter-tree.ts';
+import { literalPrefix, matcherOf } from '../../src/connectors/mqtt/topics/filters.ts';
+import { decodePacket } from '../../src/connectors/mqtt/wire/decode.ts';
+import { encodePublish } from '../../src/connectors/mqtt/wire/encode.ts';
+import { Framer } from '../../src/connectors/mqtt/wire/framing.ts';
+import type { Packet, Publish, Qos, Version } from '../../src/connectors/mqtt/wire/packets.ts';
+import { readForwarded } from '../../src/connectors/mqtt/wire/properties.ts';
+import { MqttError } from '../../src/connectors/mqtt/wire/reasons.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 const PACKET_BYTES_MAX = 2000;
 

@@ -1,4 +1,4 @@
-import { randomFrom, type Random } from '../support/harness/random.js';
+import { randomFrom, type Random } from '../support/harness/random.ts';
 
 /** One fuzz case. It throws when the parser misbehaves, and returns whether the parser accepted the input. */
 export type FuzzCase = (mutator: Mutator) => boolean | Promise<boolean>;

@@ -1,13 +1,13 @@
 // Malformed and half-finished openings against every listener of a real broker process.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { DRIVERS } from '../connector-rules/drivers/index.js';
-import { openQueue, takeAll } from '../connector-rules/support/clients.js';
-import { authentication, loginOf } from '../connector-rules/support/logins.js';
-import { folderWith } from '../support/broker/dev.js';
-import { AUTHORITY, everyListener, listenerNames } from '../support/broker/every-listener.js';
-import { spawnBroker, UNOPTIMIZED } from '../support/broker/process.js';
-import { scaledTimeout } from '../support/harness/switches.js';
-import { sendOpenings, socketCount } from './openings.js';
+import { DRIVERS } from '../connector-rules/drivers/index.ts';
+import { openQueue, takeAll } from '../connector-rules/support/clients.ts';
+import { authentication, loginOf } from '../connector-rules/support/logins.ts';
+import { folderWith } from '../support/broker/dev.ts';
+import { AUTHORITY, everyListener, listenerNames } from '../support/broker/every-listener.ts';
+import { spawnBroker, UNOPTIMIZED } from '../support/broker/process.ts';
+import { scaledTimeout } from '../support/harness/switches.ts';
+import { sendOpenings, socketCount } from './openings.ts';
 
 const owner = await loginOf('owner');
 const drivers = DRIVERS.filter(({ connector }) => connector !== 'lines');

@@ -2,11 +2,11 @@
 import { readdirSync, readlinkSync } from 'node:fs';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
-import { DESCRIPTORS } from '../../src/app/serving/connectors.js';
-import { ATTACH_PATH } from '../../src/ops/api/security/browser-guard.js';
-import { dial, type RawConnection } from '../support/broker/every-listener.js';
-import { randomFrom } from '../support/harness/random.js';
-import { scaled, seedOr, thinned } from '../support/harness/switches.js';
+import { DESCRIPTORS } from '../../src/app/serving/connectors.ts';
+import { ATTACH_PATH } from '../../src/ops/api/security/browser-guard.ts';
+import { dial, type RawConnection } from '../support/broker/every-listener.ts';
+import { randomFrom } from '../support/harness/random.ts';
+import { scaled, seedOr, thinned } from '../support/harness/switches.ts';
 
 const CONNECTIONS_AT_ONCE = 16;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.js';
-import { runFuzzer } from './run-fuzzer.js';
+import { scaled, scaledTimeout, seedOr } from '../support/harness/switches.ts';
+import { runFuzzer } from './run-fuzzer.ts';
 
 /** Below this many cases, the share of accepted inputs says nothing. */
 const SAMPLE_MIN = 500;

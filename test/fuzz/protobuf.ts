@@ -1,13 +1,13 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import protobuf, { type Field, type Type } from 'protobufjs';
-import { ackIdCount, ackIdText, type AckIdList } from '../../src/connectors/gcp/wire/acknowledge.js';
-import { HOT_CODECS } from '../../src/connectors/gcp/wire/hot-codecs.js';
-import { MalformedMessage } from '../../src/base/protobuf/reader.js';
-import type { AttributeView } from '../../src/connectors/gcp/wire/publish.js';
-import * as nativeMessages from '../../src/connectors/native/wire/messages.js';
-import { MessageType, type Fields } from '../../src/connectors/native/wire/protobuf.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { ackIdCount, ackIdText, type AckIdList } from '../../src/connectors/gcp/wire/acknowledge.ts';
+import { HOT_CODECS } from '../../src/connectors/gcp/wire/hot-codecs.ts';
+import { MalformedMessage } from '../../src/base/protobuf/reader.ts';
+import type { AttributeView } from '../../src/connectors/gcp/wire/publish.ts';
+import * as nativeMessages from '../../src/connectors/native/wire/messages.ts';
+import { MessageType, type Fields } from '../../src/connectors/native/wire/protobuf.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 type Values = Readonly<Record<string, unknown>>;
 

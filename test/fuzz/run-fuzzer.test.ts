@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runFuzzer } from './run-fuzzer.js';
+import { runFuzzer } from './run-fuzzer.ts';
 
 describe('the fuzzer runner', () => {
   const run = { file: 'faulty', seed: 40, cases: 5 };

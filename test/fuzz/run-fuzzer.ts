@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { repeatAlone } from '../support/harness/switches.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { repeatAlone } from '../support/harness/switches.ts';
 
 const HEAP_MIB_MAX = 96;
 const CHECK_EVERY_MS = 100;
@@ -30,7 +30,7 @@ export async function runFuzzer(run: FuzzerRun): Promise<number> {
   const folder = temporaryFolder();
   const progressPath = join(folder.path, 'seed');
   writeFileSync(progressPath, '');
-  const flags = [`--max-old-space-size=${HEAP_MIB_MAX}`, '--expose-gc', '--import', 'tsx'];
+  const flags = [`--max-old-space-size=${HEAP_MIB_MAX}`, '--expose-gc'];
   const args = [join(import.meta.dirname, 'child.ts'), file, name, String(seed), String(cases), progressPath];
   const child = spawn(process.execPath, [...flags, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   let lastSeed = '';

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { FrameError, FrameParser } from '../../src/connectors/amqp/stomp/wire/frame-parser.js';
-import { headerLine, type Frame } from '../../src/connectors/amqp/stomp/wire/frame.js';
-import { attempt, type FuzzCase, type Mutator } from './mutator.js';
+import { FrameError, FrameParser } from '../../src/connectors/amqp/stomp/wire/frame-parser.ts';
+import { headerLine, type Frame } from '../../src/connectors/amqp/stomp/wire/frame.ts';
+import { attempt, type FuzzCase, type Mutator } from './mutator.ts';
 
 const LIMITS = { headBytes: 512, headers: 8, bodyBytes: 256 };
 

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { NewBatch } from '../../src/core/batch-types.js';
+import type { NewBatch } from '../../src/core/batch-types.ts';
 import {
   BATCH_LOG as channel,
   batchOf,
@@ -7,8 +7,8 @@ import {
   committedRecords,
   createBatchLog,
   readAll,
-} from '../support/core/batches.js';
-import { on, text, type Fixture } from './broker-fixture.js';
+} from '../support/core/batches.ts';
+import { on, text, type Fixture } from './broker-fixture.ts';
 
 export function batchesContract(f: Fixture): void {
   describe('batch logs', () => {

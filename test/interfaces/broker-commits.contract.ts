@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { PARKED, type CommittedSettlement } from '../../src/core/commit-types.js';
-import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.js';
-import type { Delivery } from '../../src/core/queue-types.js';
-import { dead, message, on, queue, text, type Fixture } from './broker-fixture.js';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { PARKED, type CommittedSettlement } from '../../src/core/commit-types.ts';
+import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.ts';
+import type { Delivery } from '../../src/core/queue-types.ts';
+import { dead, message, on, queue, text, type Fixture } from './broker-fixture.ts';
 
 const LEASE = { kind: 'lease', leaseMs: 1000 } as const;
 const DEAD_LETTER = { target: { channel: dead }, reasons: ['rejected', 'max-receives', 'expired'] } as const;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Fixture, queue, text } from './broker-fixture.js';
+import { type Fixture, queue, text } from './broker-fixture.ts';
 
 export function consumersContract(f: Fixture): void {
   describe('consumers and waiting receives', () => {

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach } from 'vitest';
-import type { ManualClock } from '../../src/base/clock.js';
-import type { OpenBroker } from '../../src/core/broker.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import type { OutgoingMessage } from '../../src/core/message.js';
-import type { ConsumeRequest, Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue-types.js';
+import type { ManualClock } from '../../src/base/clock.ts';
+import type { OpenBroker } from '../../src/core/broker.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import type { OutgoingMessage } from '../../src/core/message.ts';
+import type { ConsumeRequest, Delivery, QueueSettings, ReceiveRequest } from '../../src/core/queue-types.ts';
 import { expect } from 'vitest';
 
 /** A broker over one store, opened as often as a test likes. */

@@ -1,14 +1,14 @@
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ManualClock, SystemClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import type { OpenBroker } from '../../src/core/broker.js';
-import { openBroker } from '../../src/core/broker.js';
-import type { Journal } from '../../src/core/ports/journal.js';
-import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { WatchedJournal } from '../support/core/watched-journal.js';
-import type { BrokerHarness } from './broker-fixture.js';
+import { ManualClock, SystemClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import type { OpenBroker } from '../../src/core/broker.ts';
+import { openBroker } from '../../src/core/broker.ts';
+import type { Journal } from '../../src/core/ports/journal.ts';
+import { openDiskJournal } from '../../src/journal/disk/index.ts';
+import { WatchedJournal } from '../support/core/watched-journal.ts';
+import type { BrokerHarness } from './broker-fixture.ts';
 
 const EXTENT_BYTES = 4096;
 const limits = { checkpointEveryBytes: 64 * 1024 };

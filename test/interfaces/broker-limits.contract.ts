@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Fixture, message, on, queue, text } from './broker-fixture.js';
+import { type Fixture, message, on, queue, text } from './broker-fixture.ts';
 
 export function limitsContract(f: Fixture): void {
   describe('length limits and retention', () => {

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { AcquiredLock, AcquireRequest, GroupLock } from '../../src/core/lock-types.js';
-import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.js';
-import type { QueueSettings } from '../../src/core/queue-types.js';
-import { everything } from './broker-commits.contract.js';
-import { message, on, queue, text, type Fixture } from './broker-fixture.js';
+import type { AcquiredLock, AcquireRequest, GroupLock } from '../../src/core/lock-types.ts';
+import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.ts';
+import type { QueueSettings } from '../../src/core/queue-types.ts';
+import { everything } from './broker-commits.contract.ts';
+import { message, on, queue, text, type Fixture } from './broker-fixture.ts';
 
 const LOST = { kind: 'lease-lost' };
 const group = (id: string) => on(`${queue}.g.${id}`);

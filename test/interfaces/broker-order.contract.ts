@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Consumer, ConsumeRequest, Delivery, OrderingSettings } from '../../src/core/queue-types.js';
-import { NOTHING } from '../../src/core/queue/state/bounds.js';
-import { type Fixture, message, queue, text } from './broker-fixture.js';
+import type { Consumer, ConsumeRequest, Delivery, OrderingSettings } from '../../src/core/queue-types.ts';
+import { NOTHING } from '../../src/core/queue/state/bounds.ts';
+import { type Fixture, message, queue, text } from './broker-fixture.ts';
 
 const TWO_LEVELS: OrderingSettings = { lowest: 4, normal: 4, highest: 5, priorityTurns: 2 };
 const STRICT: OrderingSettings = { lowest: 0, normal: 4, highest: 31 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Fixture } from './broker-fixture.js';
-import { dead, log, message, on, queue, text } from './broker-fixture.js';
+import type { Fixture } from './broker-fixture.ts';
+import { dead, log, message, on, queue, text } from './broker-fixture.ts';
 
 /** Logs, the registry, and what a crash leaves of everything. */
 export function stateContract(f: Fixture): void {

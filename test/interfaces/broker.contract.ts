@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import type { OutgoingMessage } from '../../src/core/message.js';
-import type { Delivery, LeaseToken } from '../../src/core/queue-types.js';
-import type { BrokerHarness } from './broker-fixture.js';
-import { dead, Fixture, log, message, on, queue, text } from './broker-fixture.js';
-import { batchesContract } from './broker-batches.contract.js';
-import { commitsContract } from './broker-commits.contract.js';
-import { limitsContract } from './broker-limits.contract.js';
-import { consumersContract } from './broker-consumers.contract.js';
-import { orderContract } from './broker-order.contract.js';
-import { locksContract } from './broker-locks.contract.js';
-import { stateContract } from './broker-state.contract.js';
+import type { OutgoingMessage } from '../../src/core/message.ts';
+import type { Delivery, LeaseToken } from '../../src/core/queue-types.ts';
+import type { BrokerHarness } from './broker-fixture.ts';
+import { dead, Fixture, log, message, on, queue, text } from './broker-fixture.ts';
+import { batchesContract } from './broker-batches.contract.ts';
+import { commitsContract } from './broker-commits.contract.ts';
+import { limitsContract } from './broker-limits.contract.ts';
+import { consumersContract } from './broker-consumers.contract.ts';
+import { orderContract } from './broker-order.contract.ts';
+import { locksContract } from './broker-locks.contract.ts';
+import { stateContract } from './broker-state.contract.ts';
 
 /** What the Broker facade promises its connectors, whatever journal and partition stand behind it. */
 export function brokerContract(name: string, factory: () => Promise<BrokerHarness>): void {

@@ -1,5 +1,5 @@
-import { disk, memory } from './broker-harnesses.js';
-import { brokerContract } from './broker.contract.js';
+import { disk, memory } from './broker-harnesses.ts';
+import { brokerContract } from './broker.contract.ts';
 
 brokerContract('memory journal', memory);
 brokerContract('disk journal', disk);

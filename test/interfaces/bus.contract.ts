@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Bus, BusStream, Member } from '../../src/cluster/contract.js';
-import { BrokerError } from '../../src/core/errors.js';
+import type { Bus, BusStream, Member } from '../../src/cluster/contract.ts';
+import { BrokerError } from '../../src/core/errors.ts';
 
 /** Two members of one cluster, each with its bus. */
 export interface BusPair {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { clientOrigin } from '../../src/transport/http/client-origin.js';
+import { clientOrigin } from '../../src/transport/http/client-origin.ts';
 
 it.each<[Record<string, string>, string]>([
   [{ 'x-forwarded-proto': 'https, http' }, 'https://inner:4566'],

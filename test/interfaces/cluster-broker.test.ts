@@ -1,9 +1,9 @@
-import { ManualClock } from '../../src/base/clock.js';
-import type { BrokerStats, OpenBroker } from '../../src/core/broker.js';
-import { countedAtLeaders } from '../support/cluster/test-cluster.js';
-import { MemoryCluster } from '../support/cluster/memory-cluster.js';
-import type { BrokerHarness } from './broker-fixture.js';
-import { brokerContract } from './broker.contract.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import type { BrokerStats, OpenBroker } from '../../src/core/broker.ts';
+import { countedAtLeaders } from '../support/cluster/test-cluster.ts';
+import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
+import type { BrokerHarness } from './broker-fixture.ts';
+import { brokerContract } from './broker.contract.ts';
 
 /** Two nodes that share the partitions, and the broker of a third node that leads none. */
 async function threeNodes(): Promise<BrokerHarness> {

@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Coordinator } from '../../src/cluster/contract.js';
+import type { Coordinator } from '../../src/cluster/contract.ts';
 
 /**
  * A `Coordinator` implementation under test. To test another one, call `coordinatorContract` from its own test file.

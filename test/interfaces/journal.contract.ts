@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { BrokerError } from '../../src/core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.js';
-import type { Journal, JournalListener, Position } from '../../src/core/ports/journal.js';
+import { BrokerError } from '../../src/core/errors.ts';
+import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.ts';
+import type { Journal, JournalListener, Position } from '../../src/core/ports/journal.ts';
 
 /** One store, opened as often as a test likes. */
 export interface JournalHarness {

@@ -2,17 +2,17 @@ import { existsSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { SystemClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { BrokerError } from '../../src/core/errors.js';
-import type { Journal } from '../../src/core/ports/journal.js';
-import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { nodeFiles } from '../../src/journal/disk/files/node-files.js';
-import { createMemoryJournal } from '../../src/journal/memory/index.js';
-import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../src/journal/memory/index.js';
-import { FailingFiles } from '../support/core/failing-files.js';
-import { journalContract } from './journal.contract.js';
-import type { JournalHarness } from './journal.contract.js';
+import { SystemClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { BrokerError } from '../../src/core/errors.ts';
+import type { Journal } from '../../src/core/ports/journal.ts';
+import { openDiskJournal } from '../../src/journal/disk/index.ts';
+import { nodeFiles } from '../../src/journal/disk/files/node-files.ts';
+import { createMemoryJournal } from '../../src/journal/memory/index.ts';
+import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../src/journal/memory/index.ts';
+import { FailingFiles } from '../support/core/failing-files.ts';
+import { journalContract } from './journal.contract.ts';
+import type { JournalHarness } from './journal.contract.ts';
 
 const EXTENT_BYTES = 4096;
 

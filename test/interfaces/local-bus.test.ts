@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LocalBus } from '../support/cluster/local-bus.js';
+import { LocalBus } from '../support/cluster/local-bus.ts';
 
 describe('LocalBus', () => {
   it('has nobody to call', async () => {

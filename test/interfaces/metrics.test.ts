@@ -1,12 +1,12 @@
 import { register } from 'prom-client';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { DurationHistogram } from '../../src/base/duration-histogram.js';
-import { nextTurn } from '../../src/base/turn.js';
-import { channelName, type ChannelName } from '../../src/core/channel-name.js';
-import type { QueueStats } from '../../src/core/queue-stats-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue-types.js';
-import { createMetrics, type Metrics } from '../../src/ops/metrics.js';
-import { QUEUES_WITH_GAUGES_MAX } from '../../src/ops/queue-metrics.js';
+import { DurationHistogram } from '../../src/base/duration-histogram.ts';
+import { nextTurn } from '../../src/base/turn.ts';
+import { channelName, type ChannelName } from '../../src/core/channel-name.ts';
+import type { QueueStats } from '../../src/core/queue-stats-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../src/core/queue-types.ts';
+import { createMetrics, type Metrics } from '../../src/ops/metrics.ts';
+import { QUEUES_WITH_GAUGES_MAX } from '../../src/ops/queue-metrics.ts';
 
 function stats(channel: ChannelName, ready: number): QueueStats {
   return {

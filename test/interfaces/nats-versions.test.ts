@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import { withWorkarounds, type ServerStream } from '../../src/journal/jetstream/compat/index.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { withWorkarounds, type ServerStream } from '../../src/journal/jetstream/compat/index.ts';
 
 /** A stream that holds one message and records what reaches the server. */
 function recordingStream(serverVersion: string | undefined, isReplicated = true) {

@@ -4,13 +4,13 @@ import { connect } from 'node:net';
 import { Validator } from '@seriousme/openapi-schema-validator';
 import type { FastifyInstance } from 'fastify';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { CONSOLE_TYPES_FILE, consoleTypes } from '../../scripts/openapi/console-types.js';
-import { openApiDocument } from '../../scripts/openapi/document.js';
-import { commit, wireOf } from '../clients/kafka/kafka-server.js';
-import { register } from '../clients/kafka/schema-rig.js';
-import { urlOf } from '../support/broker/server.js';
-import { startDev, type DevBroker } from '../support/broker/dev.js';
-import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/protocol-helpers/openapi.js';
+import { CONSOLE_TYPES_FILE, consoleTypes } from '../../scripts/openapi/console-types.ts';
+import { openApiDocument } from '../../scripts/openapi/document.ts';
+import { commit, wireOf } from '../clients/kafka/kafka-server.ts';
+import { register } from '../clients/kafka/schema-rig.ts';
+import { urlOf } from '../support/broker/server.ts';
+import { startDev, type DevBroker } from '../support/broker/dev.ts';
+import { callDocumented, OPENAPI_TEXT, OPERATIONS, type Call } from '../support/protocol-helpers/openapi.ts';
 
 /** Answered in front of Fastify. */
 const PROBES = ['GET /health', 'GET /ready', 'GET /ready/consumers', 'GET /metrics'];

@@ -1,21 +1,21 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { ManualClock } from '../../src/base/clock.js';
-import type { Broker } from '../../src/core/broker-api.js';
-import { channelName } from '../../src/core/channel-name.js';
-import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
-import { QUEUES_WITH_ALERT_SERIES_MAX } from '../../src/ops/queue-metrics.js';
-import { createStandbyMetrics } from '../../src/ops/standby-metrics.js';
-import { autoCreate, commit, wireOf } from '../clients/kafka/kafka-server.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { ManualClock } from '../../src/base/clock.ts';
+import type { Broker } from '../../src/core/broker-api.ts';
+import { channelName } from '../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../src/journal/memory/memory-journal.ts';
+import { QUEUES_WITH_ALERT_SERIES_MAX } from '../../src/ops/queue-metrics.ts';
+import { createStandbyMetrics } from '../../src/ops/standby-metrics.ts';
+import { autoCreate, commit, wireOf } from '../clients/kafka/kafka-server.ts';
 import {
   byQueue,
   DASHBOARD_QUERIES,
   RULES,
   seriesOf,
   type Series,
-} from '../support/deploy-files/monitoring.js';
-import { startServer, urlOf, type ServerOptions } from '../support/broker/server.js';
-import { TestAuthority } from '../support/harness/certificates.js';
+} from '../support/deploy-files/monitoring.ts';
+import { startServer, urlOf, type ServerOptions } from '../support/broker/server.ts';
+import { TestAuthority } from '../support/harness/certificates.ts';
 
 const HOUR_MS = 3_600_000;
 const [orders, dead] = [channelName('orders'), channelName('dead')];

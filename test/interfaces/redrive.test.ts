@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import type { Broker } from '../../src/core/broker-api.js';
-import { openBroker } from '../../src/core/broker.js';
-import { channelName } from '../../src/core/channel-name.js';
-import type { Delivery } from '../../src/core/queue-types.js';
-import { retryOnConflict } from '../../src/core/registry/conflicts.js';
-import { MemoryJournal } from '../../src/journal/memory/memory-journal.js';
-import { MemoryCluster } from '../support/cluster/memory-cluster.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import type { Broker } from '../../src/core/broker-api.ts';
+import { openBroker } from '../../src/core/broker.ts';
+import { channelName } from '../../src/core/channel-name.ts';
+import type { Delivery } from '../../src/core/queue-types.ts';
+import { retryOnConflict } from '../../src/core/registry/conflicts.ts';
+import { MemoryJournal } from '../../src/journal/memory/memory-journal.ts';
+import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 
 const [source, dead] = [channelName('source'), channelName('dead')];
 const body = Buffer.from('m');

@@ -1,5 +1,5 @@
 // Decides how each block of a page is run.
-import { isSelected, type Block } from './blocks.js';
+import { isSelected, type Block } from './blocks.ts';
 
 /** What a block needs beyond its language's default. Scripts are Bash, and can use the functions of prelude.sh. */
 export interface Step {
@@ -53,7 +53,7 @@ export interface PlannedBlock extends Step {
 
 const DEFAULT_FILES: Readonly<Record<string, { readonly file: string; readonly run: string }>> = {
   js: { file: 'block.mjs', run: 'node "$FILE"' },
-  ts: { file: 'block.mts', run: 'node --import tsx "$FILE"' },
+  ts: { file: 'block.mts', run: 'node "$FILE"' },
   yaml: { file: 'block.yaml', run: 'load_config "$FILE"' },
 };
 

@@ -2,10 +2,10 @@
 import { spawnSync } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { watchOutput } from '../support/harness/internal-errors.js';
-import { readBlocks } from './blocks.js';
-import { isRunHere, planPage, type PlannedBlock, type Recipe } from './plan.js';
-import { canSandbox, Sandbox } from './sandbox.js';
+import { watchOutput } from '../support/harness/internal-errors.ts';
+import { readBlocks } from './blocks.ts';
+import { isRunHere, planPage, type PlannedBlock, type Recipe } from './plan.ts';
+import { canSandbox, Sandbox } from './sandbox.ts';
 
 const COMMAND_MS_MAX = 300_000;
 /** Commands that run until Ctrl-C. */

@@ -5,10 +5,10 @@ import { existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from
 import { homedir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { BUILD_ENVIRONMENT } from '../support/deploy-files/testing-examples.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { CURRENT_NATS, TOOLS } from '../support/harness/foreign.js';
-import { ROOT } from './blocks.js';
+import { BUILD_ENVIRONMENT } from '../support/deploy-files/testing-examples.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { CURRENT_NATS, TOOLS } from '../support/harness/foreign.ts';
+import { ROOT } from './blocks.ts';
 
 const NAMESPACES = ['--net', '--mount', '--pid', '--ipc', '--uts', '--fork', '--kill-child'];
 /** Where the shared folder is inside. */

@@ -1,5 +1,5 @@
 // The one page that CI runs. pages.test.ts runs them all.
-import { RECIPES } from './recipes/index.js';
-import { describePages } from './runner.js';
+import { RECIPES } from './recipes/index.ts';
+import { describePages } from './runner.ts';
 
 describePages(['docs/tutorial.md'], RECIPES);

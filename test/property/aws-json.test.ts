@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { isPlainJson } from '../../src/connectors/aws/wire/json-text.js';
-import { parseJsonInput } from '../../src/connectors/aws/wire/json.js';
+import { isPlainJson } from '../../src/connectors/aws/wire/json-text.ts';
+import { parseJsonInput } from '../../src/connectors/aws/wire/json.ts';
 
 const piece = fc.constantFrom('a', ' ', '{', '"', '\\', '\\n', '\\u00e9', '\n', 'é', '\u0001', '\u007f');
 

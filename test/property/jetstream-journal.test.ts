@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { BrokerError } from '../../src/core/errors.js';
-import { ENTRY_HEADER_BYTES, type Journal, type Position } from '../../src/core/ports/journal.js';
-import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.js';
-import { finish, turn } from '../support/harness/finish.js';
-import { randomFrom, type Random } from '../support/harness/random.js';
-import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated/stream.js';
-import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { BrokerError } from '../../src/core/errors.ts';
+import { ENTRY_HEADER_BYTES, type Journal, type Position } from '../../src/core/ports/journal.ts';
+import { journalNames, openJetStreamJournal } from '../../src/journal/jetstream/index.ts';
+import { finish, turn } from '../support/harness/finish.ts';
+import { randomFrom, type Random } from '../support/harness/random.ts';
+import { NO_FAULTS, SimulatedConnection, SimulatedStream } from '../support/simulated/stream.ts';
+import { repeatAlone, scaled, seedOr } from '../support/harness/switches.ts';
 
 const SEEDS = scaled(150);
 const FIRST_SEED = seedOr(1);

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../src/base/clock.js';
-import { silentLog } from '../../src/base/log.js';
-import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.js';
-import type { Journal, Position } from '../../src/core/ports/journal.js';
-import { openDiskJournal } from '../../src/journal/disk/index.js';
-import { SimulatedDisk } from '../support/simulated/disk.js';
-import { scaled } from '../support/harness/switches.js';
+import { ManualClock } from '../../src/base/clock.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { ENTRY_HEADER_BYTES } from '../../src/core/ports/journal.ts';
+import type { Journal, Position } from '../../src/core/ports/journal.ts';
+import { openDiskJournal } from '../../src/journal/disk/index.ts';
+import { SimulatedDisk } from '../support/simulated/disk.ts';
+import { scaled } from '../support/harness/switches.ts';
 
 const EXTENT_BYTES = 4096;
 const DIRECTORY = '/store';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { BoundedRegex, requireRegex } from '../../src/base/regex/bounded-regex.js';
-import { StepBudget } from '../../src/base/step-budget.js';
+import { BoundedRegex, requireRegex } from '../../src/base/regex/bounded-regex.ts';
+import { StepBudget } from '../../src/base/step-budget.ts';
 
 const { raw } = String;
 

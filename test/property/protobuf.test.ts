@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import * as fc from 'fast-check';
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import { MalformedMessage, ProtobufReader, TooManyFields } from '../../src/base/protobuf/reader.js';
-import { tagOf } from '../../src/base/protobuf/tags.js';
-import { ProtobufWriter, varintLength } from '../../src/base/protobuf/writer.js';
+import { MalformedMessage, ProtobufReader, TooManyFields } from '../../src/base/protobuf/reader.ts';
+import { tagOf } from '../../src/base/protobuf/tags.ts';
+import { ProtobufWriter, varintLength } from '../../src/base/protobuf/writer.ts';
 
 function varint(value: number): Uint8Array {
   const writer = new ProtobufWriter(1);

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { World, type Pulled } from '../interfaces/pubsub/fixture.js';
-import { randomFrom, type Random } from '../support/harness/random.js';
-import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.js';
-import { quietTurns } from '../support/harness/turns.js';
+import { World, type Pulled } from '../interfaces/pubsub/fixture.ts';
+import { randomFrom, type Random } from '../support/harness/random.ts';
+import { inTime, RUNS, SEED, TIME_BUDGET_MS } from './core/budget.ts';
+import { quietTurns } from '../support/harness/turns.ts';
 
 /** Each run has thousands of operations, so there are fewer runs than in the core's tests. */
 const SHARE = 5;

@@ -4,12 +4,12 @@ import { Validator } from '@cfworker/json-schema';
 import avro from 'avsc';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { LinkedType } from '../../src/connectors/kit/schemas/avro-node.js';
-import { scaled, seedOr } from '../support/harness/switches.js';
-import { avroPairs, plainAvroPairs } from '../support/schemas/avro.js';
-import { DOCUMENTS, jsonSchemaPairs } from '../support/schemas/json-schema.js';
-import { shortest, tryParse, verdict } from '../support/schemas/parse.js';
-import { protobufPairs } from '../support/schemas/protobuf.js';
+import type { LinkedType } from '../../src/connectors/kit/schemas/avro-node.ts';
+import { scaled, seedOr } from '../support/harness/switches.ts';
+import { avroPairs, plainAvroPairs } from '../support/schemas/avro.ts';
+import { DOCUMENTS, jsonSchemaPairs } from '../support/schemas/json-schema.ts';
+import { shortest, tryParse, verdict } from '../support/schemas/parse.ts';
+import { protobufPairs } from '../support/schemas/protobuf.ts';
 
 const SEED = seedOr(7);
 const PAIRS = {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { agreement } from '../../bench/harness/agreement.js';
-import { compare, Skipped, type Side } from '../../bench/harness/comparison.js';
-import { timedRun } from '../../bench/harness/figures.js';
-import { parseOptions } from '../../bench/harness/options.js';
-import { ratio, standing, verdict, type Results, type Row } from '../../bench/harness/report.js';
-import { confidenceInterval } from '../../bench/harness/stats.js';
-import { randomFrom } from '../support/harness/random.js';
+import { agreement } from '../../bench/harness/agreement.ts';
+import { compare, Skipped, type Side } from '../../bench/harness/comparison.ts';
+import { timedRun } from '../../bench/harness/figures.ts';
+import { parseOptions } from '../../bench/harness/options.ts';
+import { ratio, standing, verdict, type Results, type Row } from '../../bench/harness/report.ts';
+import { confidenceInterval } from '../../bench/harness/stats.ts';
+import { randomFrom } from '../support/harness/random.ts';
 
 /** Compares two servers whose turns each take a second. Their functions give the figure of a turn at that time. */
 async function simulate(ours: (second: number) => number, peer: typeof ours, flags: string[] = []) {

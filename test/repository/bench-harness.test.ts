@@ -1,14 +1,14 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { drawChart } from '../../bench/harness/chart.js';
-import { HEADLINE_ROWS, headlineTable } from '../../bench/harness/headline.js';
-import { listenersOf, parseListeners, requireLoopback } from '../../bench/harness/loopback.js';
-import { commandOf, parseOptions } from '../../bench/harness/options.js';
-import { merge, readmeTable, section } from '../../bench/harness/publish.js';
-import { advantage, readResults, type Results, type Row } from '../../bench/harness/report.js';
-import { launch } from '../../bench/server/server.js';
-import { temporaryFolder } from '../support/harness/folder.js';
+import { drawChart } from '../../bench/harness/chart.ts';
+import { HEADLINE_ROWS, headlineTable } from '../../bench/harness/headline.ts';
+import { listenersOf, parseListeners, requireLoopback } from '../../bench/harness/loopback.ts';
+import { commandOf, parseOptions } from '../../bench/harness/options.ts';
+import { merge, readmeTable, section } from '../../bench/harness/publish.ts';
+import { advantage, readResults, type Results, type Row } from '../../bench/harness/report.ts';
+import { launch } from '../../bench/server/server.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 describe('the loopback check of the benchmark', () => {
   const line = (local: string, state = '0A', inode = '7'): string =>

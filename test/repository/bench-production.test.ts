@@ -1,8 +1,8 @@
 import { createSecureContext } from 'node:tls';
 import { describe, expect, it } from 'vitest';
-import { FIGURES, timedRun } from '../../bench/harness/figures.js';
-import { Fleet } from '../../bench/production/fleet.js';
-import { QUEUES, type Protocol, type Receiver } from '../../bench/production/shape.js';
+import { FIGURES, timedRun } from '../../bench/harness/figures.ts';
+import { Fleet } from '../../bench/production/fleet.ts';
+import { QUEUES, type Protocol, type Receiver } from '../../bench/production/shape.ts';
 
 /** Sends one message from each publisher to a server that confirms all, and delivers message 7 this many times. */
 async function sendOnce(copies: number): Promise<Fleet> {

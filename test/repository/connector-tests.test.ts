@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { CONNECTOR_WORDS, expandConnectors, listTestFiles } from '../../scripts/connector-tests.js';
+import { CONNECTOR_WORDS, expandConnectors, listTestFiles } from '../../scripts/connector-tests.ts';
 
 const root = join(import.meta.dirname, '../..');
 const files = listTestFiles(root);

@@ -13,7 +13,7 @@ it('reports a cycle of 13 files that only types close, and no cycle of 12', () =
     for (let i = 0; i < size; i++)
       writeFileSync(
         join(folder, `${name}${i}.ts`),
-        `import type { A } from './${name}${(i + 1) % size}.js';\nimport './small0.js';\n`,
+        `import type { A } from './${name}${(i + 1) % size}.ts';\nimport './small0.js';\n`,
       );
   const { status, stderr } = spawnSync(process.execPath, [SCRIPT, folder], { encoding: 'utf8' });
   expect(status).toBe(1);

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { expect, it } from 'vitest';
-import { DROP_REASONS } from '../../src/core/drop-reasons.js';
-import { RULES } from '../support/deploy-files/monitoring.js';
+import { DROP_REASONS } from '../../src/core/drop-reasons.ts';
+import { RULES } from '../support/deploy-files/monitoring.ts';
 
 const ROOT = join(import.meta.dirname, '../..');
 const REASONS = Object.entries(DROP_REASONS);

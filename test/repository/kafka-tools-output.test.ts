@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { consumedPerSecond, producedPerSecond } from '../../bench/kafka/tools-output.js';
+import { consumedPerSecond, producedPerSecond } from '../../bench/kafka/tools-output.ts';
 
 const PRODUCED = `120953 records sent, 24180.9 records/sec (2.31 MB/sec), 50.7 ms avg latency, 451.0 ms max latency.
 300000 records sent, 6431.971185 records/sec (6.28 MB/sec), 1202.95 ms avg latency, 6481.00 ms max latency, 1380 ms 50th.

@@ -6,7 +6,7 @@ const OPTIONS = '--ignoreConfig --noEmit --strict --skipLibCheck --module nodene
 
 // The check of types leaves the tests out, and this table is complete only if it compiles.
 it('has a case for every call on a lease or a lock', { timeout: 120_000 }, () => {
-  const command = ['node_modules/typescript-native/bin/tsc', ...OPTIONS, TABLE];
+  const command = ['node_modules/@typescript/native/bin/tsc', ...OPTIONS, TABLE];
   const { stdout, status } = spawnSync(process.execPath, command, { encoding: 'utf8' });
   expect({ stdout, status }).toEqual({ stdout: '', status: 0 });
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
-import { fillTemplate, LIMITS_PAGE_FILE, limitsPage } from '../../scripts/limits/page.js';
+import { fillTemplate, LIMITS_PAGE_FILE, limitsPage } from '../../scripts/limits/page.ts';
 
 const SOURCES = new Map([
   [

@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { manualPages, parseBlocks, readBlocks, ROOT } from '../manual/blocks.js';
-import { planPage, type Recipe } from '../manual/plan.js';
-import { RECIPES } from '../manual/recipes/index.js';
+import { manualPages, parseBlocks, readBlocks, ROOT } from '../manual/blocks.ts';
+import { planPage, type Recipe } from '../manual/plan.ts';
+import { RECIPES } from '../manual/recipes/index.ts';
 
 /** Make a block run instead of raising this. */
 const NOT_RUN_MAX = 8;

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { brokenLinks } from '../../scripts/site/links.js';
+import { brokenLinks } from '../../scripts/site/links.ts';
 
 const root = join(import.meta.dirname, '../..');
 

@@ -1,17 +1,17 @@
 import { readdirSync } from 'node:fs';
 import { basename, join, sep } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { APPLICATION_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/applications.js';
-import { ENDPOINT_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/endpoints.js';
-import { SMS_OPERATIONS } from '../../src/connectors/aws/sns/sms/operations.js';
-import { ACL_HANDLERS } from '../../src/connectors/kafka/requests/admin/acls.js';
-import { CLIENT_QUOTA_HANDLERS } from '../../src/connectors/kafka/requests/admin/client-quotas.js';
-import { CONTROLLER_HANDLERS } from '../../src/connectors/kafka/requests/admin/controller.js';
-import { DELEGATION_TOKEN_HANDLERS } from '../../src/connectors/kafka/requests/admin/delegation-tokens.js';
-import { REPLICA_HANDLERS } from '../../src/connectors/kafka/requests/admin/replicas.js';
-import { SCRAM_USER_HANDLERS } from '../../src/connectors/kafka/requests/admin/scram-users.js';
-import { HANDLERS } from '../../src/connectors/kafka/requests/index.js';
-import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.js';
+import { APPLICATION_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/applications.ts';
+import { ENDPOINT_OPERATIONS } from '../../src/connectors/aws/sns/mobile-push/endpoints.ts';
+import { SMS_OPERATIONS } from '../../src/connectors/aws/sns/sms/operations.ts';
+import { ACL_HANDLERS } from '../../src/connectors/kafka/requests/admin/acls.ts';
+import { CLIENT_QUOTA_HANDLERS } from '../../src/connectors/kafka/requests/admin/client-quotas.ts';
+import { CONTROLLER_HANDLERS } from '../../src/connectors/kafka/requests/admin/controller.ts';
+import { DELEGATION_TOKEN_HANDLERS } from '../../src/connectors/kafka/requests/admin/delegation-tokens.ts';
+import { REPLICA_HANDLERS } from '../../src/connectors/kafka/requests/admin/replicas.ts';
+import { SCRAM_USER_HANDLERS } from '../../src/connectors/kafka/requests/admin/scram-users.ts';
+import { HANDLERS } from '../../src/connectors/kafka/requests/index.ts';
+import { CONFIRMED_EVENTS } from '../../src/connectors/native/grpc/operation.ts';
 
 const root = join(import.meta.dirname, '../../src/connectors');
 const paths = readdirSync(root, { recursive: true, encoding: 'utf8' });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { latencyPercentile, parseInterval } from '../../bench/real/perftest-output.js';
+import { latencyPercentile, parseInterval } from '../../bench/real/perftest-output.ts';
 
 describe("PerfTest's output", () => {
   it('is read from the line of an interval, and not from the summary', () => {

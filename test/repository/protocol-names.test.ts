@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { CHANNELS, DESCRIPTORS } from '../../src/app/serving/connectors.js';
+import { CHANNELS, DESCRIPTORS } from '../../src/app/serving/connectors.ts';
 
 const root = join(import.meta.dirname, '../..');
 

@@ -14,16 +14,16 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { buildArchive } from '../../scripts/release/archive.js';
-import { buildPackages } from '../../scripts/release/build-packages.js';
-import { textEntry } from '../../scripts/release/entries.js';
-import { officialRuntimes, PLATFORMS } from '../../scripts/release/node-runtimes.js';
-import { nodeSupportProblem } from '../../scripts/release/node-support.js';
-import { ROOT, VERSION } from '../../scripts/release/stage.js';
-import type { PackageStep } from '../../scripts/release/step.js';
-import { tarGz } from '../../scripts/release/tar.js';
-import { unzipFile, zip } from '../../scripts/release/zip.js';
-import { temporaryFolder } from '../support/harness/folder.js';
+import { buildArchive } from '../../scripts/release/archive.ts';
+import { buildPackages } from '../../scripts/release/build-packages.ts';
+import { textEntry } from '../../scripts/release/entries.ts';
+import { officialRuntimes, PLATFORMS } from '../../scripts/release/node-runtimes.ts';
+import { nodeSupportProblem } from '../../scripts/release/node-support.ts';
+import { ROOT, VERSION } from '../../scripts/release/stage.ts';
+import type { PackageStep } from '../../scripts/release/step.ts';
+import { tarGz } from '../../scripts/release/tar.ts';
+import { unzipFile, zip } from '../../scripts/release/zip.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 /** The test vector for "abc" in FIPS 180. */
 const SHA256_OF_ABC = 'ba7816bf8f01cfea414140de5dae2223b00361a396177a9cb410ff61f20015ad';

@@ -2,9 +2,9 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { INDEX, pagesOf, parseSidebar } from '../../scripts/site/sidebar.js';
-import { sitePages, stage } from '../../scripts/site/stage.js';
-import { temporaryFolder } from '../support/harness/folder.js';
+import { INDEX, pagesOf, parseSidebar } from '../../scripts/site/sidebar.ts';
+import { sitePages, stage } from '../../scripts/site/stage.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 const root = join(import.meta.dirname, '../..');
 const read = (file: string): string => readFileSync(join(root, file), 'utf8');

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Flow } from '../../bench/soak/flow.js';
-import { MINUTES_MIN, TOLERANCES, trend } from '../../bench/soak/verdict.js';
+import { Flow } from '../../bench/soak/flow.ts';
+import { MINUTES_MIN, TOLERANCES, trend } from '../../bench/soak/verdict.ts';
 
 const hour = (figure: (minute: number) => number): number[] =>
   Array.from({ length: 60 }, (_, at) => figure(at));

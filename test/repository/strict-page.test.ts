@@ -6,8 +6,8 @@ import {
   STRICT_PAGE_FILE,
   strictNames,
   strictPage,
-} from '../../scripts/strict-page.js';
-import { SETTINGS } from '../../src/app/settings.js';
+} from '../../scripts/strict-page.ts';
+import { SETTINGS } from '../../src/app/settings.ts';
 
 it('lists the points of strict mode as they are (`npm run generate -- settings`)', async () => {
   expect(readFileSync(STRICT_PAGE_FILE, 'utf8')).toBe(await strictPage());

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from '../../scripts/cluster-selection.js';
+import { SAMPLE_RUN, SHORT_BALANCED_RUN, SHORT_RUN } from '../../scripts/cluster-selection.ts';
 
 const root = join(import.meta.dirname, '../..');
 const LISTING_MS_MAX = 120_000;
@@ -22,8 +22,8 @@ function importsOf(file: string): readonly string[] {
   const known = imports.get(file);
   if (known !== undefined) return known;
   const source = readFileSync(file, 'utf8').replace(/^(import|export) type [^;]*;/gm, '');
-  const found = [...source.matchAll(/\b(?:from |import |import\()'(\.[^']*)\.js'/g)]
-    .map((match) => join(dirname(file), `${match[1]}.ts`))
+  const found = [...source.matchAll(/\b(?:from |import |import\()'(\.[^']*\.ts)'/g)]
+    .map((match) => join(dirname(file), match[1]!))
     .filter((path) => existsSync(path));
   imports.set(file, found);
   return found;

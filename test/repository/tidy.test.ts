@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { brokenLinks, linksOf } from '../../scripts/site/links.js';
-import { SETTINGS } from '../../src/app/settings.js';
+import { brokenLinks, linksOf } from '../../scripts/site/links.ts';
+import { SETTINGS } from '../../src/app/settings.ts';
 
 const root = join(import.meta.dirname, '../..');
 

@@ -1,6 +1,6 @@
 /* Denials that name a host. Only Kafka's resources have ACLs, so these tests let one ACL stand for the channels of every protocol. */
 import { vi } from 'vitest';
-import { ConnectorCredentials } from '../../src/app/serving/credentials.js';
+import { ConnectorCredentials } from '../../src/app/serving/credentials.ts';
 
 /** The tests' clients connect from here. */
 export const OWN_NETWORK = '127.0.0.0/8';

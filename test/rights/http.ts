@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { keep, step, type Step } from './sample.js';
-import type { Caller } from './scene.js';
+import { keep, step, type Step } from './sample.ts';
+import type { Caller } from './scene.ts';
 
 interface HttpRequest {
   /** The method and the path. */

@@ -1,13 +1,13 @@
 /* A denial that names a host, on every listener. Under `npm run test:cluster`, the connections and calls are forwarded between nodes. */
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.js';
-import { attempt, ENTRANCES, type Person } from '../clients/security/entrances.js';
-import { startServer, urlOf } from '../support/broker/server.js';
-import { logInWithPlain } from '../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../support/protocol-helpers/kafka-wire.js';
-import { freePort } from '../support/harness/free-port.js';
-import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { attempt, ENTRANCES, type Person } from '../clients/security/entrances.ts';
+import { startServer, urlOf } from '../support/broker/server.ts';
+import { logInWithPlain } from '../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../support/protocol-helpers/kafka-wire.ts';
+import { freePort } from '../support/harness/free-port.ts';
+import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.ts';
 
 const password = 'the-password';
 const everything = ['q*', 'sqs.*', 'sns.*', 'gcp.*', 'amqp', 'amqp.*', 'kafka.*', 'servicebus.*', 'mqtt.*'];

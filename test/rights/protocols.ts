@@ -1,17 +1,17 @@
-import { ADMIN_API } from './samples/admin-api.js';
-import { AMQP, STOMP } from './samples/amqp.js';
-import { KUBEMQ_LINKS, RABBITMQ_LINKS } from './samples/amqp10.js';
-import { CLOUD_EVENTS } from './samples/cloud-events.js';
-import { KAFKA } from './samples/kafka.js';
-import { MQTT } from './samples/mqtt.js';
-import { NATIVE } from './samples/native.js';
-import { RABBITMQ_MANAGEMENT } from './samples/rabbitmq-management.js';
-import { SCHEMA_REGISTRY } from './samples/schema-registry.js';
-import { SERVICE_BUS } from './samples/service-bus.js';
-import { EVENTBRIDGE, SCHEDULER } from './samples/eventbridge.js';
-import { PUBSUB, PUBSUB_REST } from './samples/pubsub.js';
-import { INSPECTION, SNS } from './samples/sns.js';
-import { SQS } from './samples/sqs.js';
+import { ADMIN_API } from './samples/admin-api.ts';
+import { AMQP, STOMP } from './samples/amqp.ts';
+import { KUBEMQ_LINKS, RABBITMQ_LINKS } from './samples/amqp10.ts';
+import { CLOUD_EVENTS } from './samples/cloud-events.ts';
+import { KAFKA } from './samples/kafka.ts';
+import { MQTT } from './samples/mqtt.ts';
+import { NATIVE } from './samples/native.ts';
+import { RABBITMQ_MANAGEMENT } from './samples/rabbitmq-management.ts';
+import { SCHEMA_REGISTRY } from './samples/schema-registry.ts';
+import { SERVICE_BUS } from './samples/service-bus.ts';
+import { EVENTBRIDGE, SCHEDULER } from './samples/eventbridge.ts';
+import { PUBSUB, PUBSUB_REST } from './samples/pubsub.ts';
+import { INSPECTION, SNS } from './samples/sns.ts';
+import { SQS } from './samples/sqs.ts';
 
 /** Every table of operations that the product declares. */
 export const PROTOCOLS = [

@@ -1,12 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { api } from './http.js';
-import { PROTOCOLS } from './protocols.js';
-import { operationOf } from './sample.js';
-import { ADMIN_API } from './samples/admin-api.js';
-import { Scene } from './scene.js';
-import { startSharedBroker, type SharedBroker } from './teams.js';
-import { Trial } from './trial.js';
-import { thinned } from '../support/harness/switches.js';
+import { api } from './http.ts';
+import { PROTOCOLS } from './protocols.ts';
+import { operationOf } from './sample.ts';
+import { ADMIN_API } from './samples/admin-api.ts';
+import { Scene } from './scene.ts';
+import { startSharedBroker, type SharedBroker } from './teams.ts';
+import { Trial } from './trial.ts';
+import { thinned } from '../support/harness/switches.ts';
 
 /** CI tries every third sample, and fewer from a denied host. */
 const STEP = 3;

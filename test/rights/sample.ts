@@ -1,8 +1,8 @@
 /* The words in which samples are written. README.md explains the placeholders. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Audit } from '../../src/connectors/kit/access/declarations.js';
-import type { Caller } from './scene.js';
-import type { Need } from './teams.js';
+import type { Audit } from '../../src/connectors/kit/access/declarations.ts';
+import type { Caller } from './scene.ts';
+import type { Need } from './teams.ts';
 
 const POLL_MS = 10;
 const POLLS_MAX = 3_000;

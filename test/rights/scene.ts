@@ -1,5 +1,5 @@
 /* The resources of one attempt, under names that no other attempt uses, and the users' connections to them. */
-import { passwordOf, type SharedBroker, type User } from './teams.js';
+import { passwordOf, type SharedBroker, type User } from './teams.ts';
 
 /** In the owner's bodies, tags and credentials. */
 export const SECRET = 'topsecret';

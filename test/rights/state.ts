@@ -1,8 +1,8 @@
 /* What belongs to the owner or to everybody, as facts that can be compared. */
-import type { OpenBroker } from '../../src/core/broker.js';
-import { api } from './http.js';
-import { format, type Step } from './sample.js';
-import { SCENE_NAME, type Scene } from './scene.js';
+import type { OpenBroker } from '../../src/core/broker.ts';
+import { api } from './http.ts';
+import { format, type Step } from './sample.ts';
+import { SCENE_NAME, type Scene } from './scene.ts';
 
 /** Each fact begins with its type: `definition`, `data`, or `live` for what ends with a right or a connection. */
 type State = readonly string[];

@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import type { RunningBroker } from '../../src/app/index.js';
-import { startServer } from '../support/broker/server.js';
-import { temporaryFolder } from '../support/harness/folder.js';
+import type { RunningBroker } from '../../src/app/index.ts';
+import { startServer } from '../support/broker/server.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
 
 /** `red` is the owner, and `blue` the other team. */
 export type User = 'root' | 'red' | 'blue' | 'nobody';

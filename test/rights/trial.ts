@@ -1,12 +1,12 @@
 /* Tries one sample as each user, and lists what went wrong. */
 import { vi } from 'vitest';
-import { AuditLog } from '../../src/ops/security/audit.js';
-import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.js';
-import { kafka } from './samples/kafka.js';
-import { format, operationOf, type Protocol, type Sample } from './sample.js';
-import { Scene, SCENE_NAME, SECRET, SLOTS, type Caller } from './scene.js';
-import { differences, readRegistry, readState } from './state.js';
-import { allBut, EVERYTHING, parseNeeds, type Need, type SharedBroker } from './teams.js';
+import { AuditLog } from '../../src/ops/security/audit.ts';
+import { applyAclsToAllChannels, denials, OTHER_NETWORK, OWN_NETWORK } from './denied-hosts.ts';
+import { kafka } from './samples/kafka.ts';
+import { format, operationOf, type Protocol, type Sample } from './sample.ts';
+import { Scene, SCENE_NAME, SECRET, SLOTS, type Caller } from './scene.ts';
+import { differences, readRegistry, readState } from './state.ts';
+import { allBut, EVERYTHING, parseNeeds, type Need, type SharedBroker } from './teams.ts';
 
 const MARKERS = new RegExp(`${SECRET}|${btoa(SECRET)}|password-of-|red\\d+[a-d]`, 'g');
 const QUOTED_CHARS_MAX = 400;

@@ -1,12 +1,12 @@
-import { silentLog, type Log } from '../../src/base/log.js';
-import { journalNames, type JournalNames } from '../../src/journal/jetstream/names.js';
-import { randomFrom, type Random } from '../support/harness/random.js';
-import { SimulatedBucket } from '../support/simulated/bucket.js';
-import { SimulatedStream } from '../support/simulated/stream.js';
-import { SimulatedTime, type ClockFaults } from '../support/simulated/time.js';
-import type { BaseProcess } from './base-process.js';
-import { Violation } from './history.js';
-import { Ticks } from './ticks.js';
+import { silentLog, type Log } from '../../src/base/log.ts';
+import { journalNames, type JournalNames } from '../../src/journal/jetstream/names.ts';
+import { randomFrom, type Random } from '../support/harness/random.ts';
+import { SimulatedBucket } from '../support/simulated/bucket.ts';
+import { SimulatedStream } from '../support/simulated/stream.ts';
+import { SimulatedTime, type ClockFaults } from '../support/simulated/time.ts';
+import type { BaseProcess } from './base-process.ts';
+import { Violation } from './history.ts';
+import { Ticks } from './ticks.ts';
 
 const NODES = 3;
 const CALL_MS = 5_000;

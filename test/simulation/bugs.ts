@@ -1,7 +1,7 @@
-import type { OpenBroker } from '../../src/core/broker.js';
-import type { Journal } from '../../src/core/ports/journal.js';
-import type { FencedStream } from '../../src/journal/jetstream/stream.js';
-import type { SendOutcome } from '../../src/core/queue-types.js';
+import type { OpenBroker } from '../../src/core/broker.ts';
+import type { Journal } from '../../src/core/ports/journal.ts';
+import type { FencedStream } from '../../src/journal/jetstream/stream.ts';
+import type { SendOutcome } from '../../src/core/queue-types.ts';
 
 /** Bugs that can be planted in a simulation, to show that it would find them. None of them is in the product. */
 export const BUGS = [

@@ -1,6 +1,6 @@
-import type { SimulatedStream } from '../support/simulated/stream.js';
-import type { BaseProcess } from './base-process.js';
-import type { BaseWorld } from './base-world.js';
+import type { SimulatedStream } from '../support/simulated/stream.ts';
+import type { BaseProcess } from './base-process.ts';
+import type { BaseWorld } from './base-world.ts';
 
 const EVERY_MS = 350;
 /** The largest offset of a machine's wall clock from the simulation's time. */

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { SeededIds } from '../../src/base/ids.js';
-import { silentLog } from '../../src/base/log.js';
-import { ForwardedConnections } from '../../src/cluster/connections.js';
-import type { BusStream } from '../../src/cluster/contract.js';
-import { LocalCoordinator } from '../support/cluster/local-coordinator.js';
-import { openNatsBus } from '../../src/cluster/nats/bus.js';
-import { BrokerError } from '../../src/core/errors.js';
-import { randomFrom, type Random } from '../support/harness/random.js';
-import { SimulatedSubjects } from '../support/simulated/subjects.js';
-import { ProcessClock, SimulatedTime } from '../support/simulated/time.js';
-import { scaled } from '../support/harness/switches.js';
+import { SeededIds } from '../../src/base/ids.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { ForwardedConnections } from '../../src/cluster/connections.ts';
+import type { BusStream } from '../../src/cluster/contract.ts';
+import { LocalCoordinator } from '../support/cluster/local-coordinator.ts';
+import { openNatsBus } from '../../src/cluster/nats/bus.ts';
+import { BrokerError } from '../../src/core/errors.ts';
+import { randomFrom, type Random } from '../support/harness/random.ts';
+import { SimulatedSubjects } from '../support/simulated/subjects.ts';
+import { ProcessClock, SimulatedTime } from '../support/simulated/time.ts';
+import { scaled } from '../support/harness/switches.ts';
 
 const SEEDS = scaled(100);
 const MIB = 1 << 20;

@@ -1,7 +1,7 @@
-import type { QueueStats } from '../../src/core/queue-stats-types.js';
-import { NamedHistory } from '../support/history/named-history.js';
-import { Transaction } from '../support/history/types.js';
-import { Violation as RigViolation } from '../support/history/violation.js';
+import type { QueueStats } from '../../src/core/queue-stats-types.ts';
+import { NamedHistory } from '../support/history/named-history.ts';
+import { Transaction } from '../support/history/types.ts';
+import { Violation as RigViolation } from '../support/history/violation.ts';
 
 /** What clients have observed about one message. */
 interface Life {

@@ -1,20 +1,20 @@
-import { SeededIds } from '../../src/base/ids.js';
-import type { AcquiredLeadership, Coordinator } from '../../src/cluster/contract.js';
-import { ControllerElection } from '../../src/cluster/partitions/controller-election.js';
-import type { BrokerRequest } from '../../src/cluster/partitions/replica.js';
-import { openBroker, type OpenBroker } from '../../src/core/broker.js';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { BrokerError } from '../../src/core/errors.js';
-import { UNCONTESTED } from '../../src/core/ports/leadership.js';
-import type { Delivery, LeaseToken, OrderingSettings } from '../../src/core/queue-types.js';
-import type { Streams } from '../../src/app/cluster/streams.js';
-import type { ClockFaults } from '../support/simulated/time.js';
-import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.js';
-import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.js';
-import { Violation as RigViolation } from '../support/history/violation.js';
-import { Violation } from './history.js';
-import { FIFO, PLAIN, priorityOf } from './queues.js';
-import type { World } from './world.js';
+import { SeededIds } from '../../src/base/ids.ts';
+import type { AcquiredLeadership, Coordinator } from '../../src/cluster/contract.ts';
+import { ControllerElection } from '../../src/cluster/partitions/controller-election.ts';
+import type { BrokerRequest } from '../../src/cluster/partitions/replica.ts';
+import { openBroker, type OpenBroker } from '../../src/core/broker.ts';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { BrokerError } from '../../src/core/errors.ts';
+import { UNCONTESTED } from '../../src/core/ports/leadership.ts';
+import type { Delivery, LeaseToken, OrderingSettings } from '../../src/core/queue-types.ts';
+import type { Streams } from '../../src/app/cluster/streams.ts';
+import type { ClockFaults } from '../support/simulated/time.ts';
+import { BaseProcess, LIMITS, START_AGAIN_MS } from './base-process.ts';
+import { withBrokerBug, withJournalBug, withStreamBug } from './bugs.ts';
+import { Violation as RigViolation } from '../support/history/violation.ts';
+import { Violation } from './history.ts';
+import { FIFO, PLAIN, priorityOf } from './queues.ts';
+import type { World } from './world.ts';
 
 /** Longer than a simulation runs, so that a retried send is always deduplicated. */
 const DEDUP_MS = 60_000;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../support/harness/internal-errors.js';
-import { BUGS } from './bugs.js';
-import { withoutStacks } from './stacks.js';
-import { World } from './world.js';
-import { thinned } from '../support/harness/switches.js';
+import { allowInternalErrors } from '../support/harness/internal-errors.ts';
+import { BUGS } from './bugs.ts';
+import { withoutStacks } from './stacks.ts';
+import { World } from './world.ts';
+import { thinned } from '../support/harness/switches.ts';
 
 /** A planted bug must show within this many seeds. The rarest shows in one of 200. */
 const SEEDS_OF_A_BUG = 2000;

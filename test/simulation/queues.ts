@@ -1,5 +1,5 @@
-import type { ChannelName } from '../../src/core/channel-name.js';
-import type { OrderingSettings } from '../../src/core/queue-types.js';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import type { OrderingSettings } from '../../src/core/queue-types.ts';
 
 /** The queues of the simulated clients: a plain one, and one with ordered message groups. */
 export const PLAIN = 'plain' as ChannelName;

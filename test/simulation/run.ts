@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { dirname, isAbsolute, join, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'rolldown';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { LARGE_YOUNG_GENERATION } from '../support/harness/optimizer.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { LARGE_YOUNG_GENERATION } from '../support/harness/optimizer.ts';
 
 const src = resolve(import.meta.dirname, '../../src') + sep;
 const dist = resolve(import.meta.dirname, '../../dist');

@@ -1,17 +1,17 @@
 // Runs consecutive seeds of some simulations, and goes on after a failure. run.ts compiles and starts this program.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { report, type Counts } from '../../scripts/counts.js';
-import { silentLog } from '../../src/base/log.js';
-import { checkInternalErrors, takeInternalErrors, watchError } from '../support/harness/internal-errors.js';
-import type { BaseWorldOptions } from './base-world.js';
-import { StartAndStop } from './partitioned/amqp/start-and-stop.js';
-import { AmqpWorld } from './partitioned/amqp/world.js';
-import { ShareWorld } from './partitioned/kafka/share/world.js';
-import { WindowWorld } from './partitioned/kafka/window-world.js';
-import { KafkaWorld } from './partitioned/kafka/world.js';
-import { loadOutbox, PartitionedWorld } from './partitioned/world.js';
-import { World } from './world.js';
+import { report, type Counts } from '../../scripts/counts.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { checkInternalErrors, takeInternalErrors, watchError } from '../support/harness/internal-errors.ts';
+import type { BaseWorldOptions } from './base-world.ts';
+import { StartAndStop } from './partitioned/amqp/start-and-stop.ts';
+import { AmqpWorld } from './partitioned/amqp/world.ts';
+import { ShareWorld } from './partitioned/kafka/share/world.ts';
+import { WindowWorld } from './partitioned/kafka/window-world.ts';
+import { KafkaWorld } from './partitioned/kafka/world.ts';
+import { loadOutbox, PartitionedWorld } from './partitioned/world.ts';
+import { World } from './world.ts';
 
 const SIMULATIONS: Readonly<Record<string, (options: BaseWorldOptions) => { run(): Promise<unknown> }>> = {
   'one-partition': (options) => new World(options),

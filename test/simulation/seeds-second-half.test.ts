@@ -1,3 +1,3 @@
-import { simulationOfSeeds } from './seeds.js';
+import { simulationOfSeeds } from './seeds.ts';
 
 simulationOfSeeds(1);

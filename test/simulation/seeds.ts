@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withoutStacks } from './stacks.js';
-import { World } from './world.js';
-import { repeatAlone, scaled, seedOr } from '../support/harness/switches.js';
+import { withoutStacks } from './stacks.ts';
+import { World } from './world.ts';
+import { repeatAlone, scaled, seedOr } from '../support/harness/switches.ts';
 
 /** At scale 1, as many as the planted bugs need. */
 const SEEDS = scaled(2_000);

@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { BrokerError } from '../../src/core/errors.js';
-import type { OrderingSettings } from '../../src/core/queue-types.js';
-import { SimulatedNetwork } from '../support/simulated/bus.js';
-import { ProcessClock, type ClockFaults } from '../support/simulated/time.js';
-import { BaseWorld, type BaseWorldOptions } from './base-world.js';
-import type { Bug } from './bugs.js';
-import { SimulatedClient } from './client.js';
-import { Disasters, WALL_OFFSET_MS_MAX } from './disasters.js';
-import { History, Violation } from './history.js';
-import { FIFO, LAST, orderingOf, PLAIN } from './queues.js';
-import { checkPriorities, idOf, NodeProcess, type Serving } from './node.js';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { BrokerError } from '../../src/core/errors.ts';
+import type { OrderingSettings } from '../../src/core/queue-types.ts';
+import { SimulatedNetwork } from '../support/simulated/bus.ts';
+import { ProcessClock, type ClockFaults } from '../support/simulated/time.ts';
+import { BaseWorld, type BaseWorldOptions } from './base-world.ts';
+import type { Bug } from './bugs.ts';
+import { SimulatedClient } from './client.ts';
+import { Disasters, WALL_OFFSET_MS_MAX } from './disasters.ts';
+import { History, Violation } from './history.ts';
+import { FIFO, LAST, orderingOf, PLAIN } from './queues.ts';
+import { checkPriorities, idOf, NodeProcess, type Serving } from './node.ts';
 
 const CLIENTS = 3;
 /** How long faults are injected, and how long the cluster may take to recover. */

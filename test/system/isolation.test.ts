@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { caseName } from '../../bench/isolation/case.js';
-import { CASES } from '../../bench/isolation/cases/index.js';
-import { measure, missedLimits } from '../../bench/isolation/measure.js';
-import { Stage } from '../../bench/isolation/stage.js';
-import { SCALE, thinned } from '../support/harness/switches.js';
+import { caseName } from '../../bench/isolation/case.ts';
+import { CASES } from '../../bench/isolation/cases/index.ts';
+import { measure, missedLimits } from '../../bench/isolation/measure.ts';
+import { Stage } from '../../bench/isolation/stage.ts';
+import { SCALE, thinned } from '../support/harness/switches.ts';
 
 /** The mix of all hoarders takes as long as the other cases together, so only the extended suite runs it. */
 const CHOSEN = CASES.filter(

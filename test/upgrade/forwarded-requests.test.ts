@@ -1,9 +1,9 @@
 // The bytes in this file were written by release 0.1.0. A cluster that is being upgraded exchanges them in both directions.
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../src/core/channel-name.js';
-import * as grpc from '../../src/connectors/kit/forwarding/grpc/records.js';
-import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../src/connectors/kit/forwarding/http.js';
-import type { HttpExchange } from '../../src/transport/http1/exchange.js';
+import { channelName } from '../../src/core/channel-name.ts';
+import * as grpc from '../../src/connectors/kit/forwarding/grpc/records.ts';
+import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../src/connectors/kit/forwarding/http.ts';
+import type { HttpExchange } from '../../src/transport/http1/exchange.ts';
 
 const HTTP_REQUEST = Buffer.from(
   '\0\0\0X{"requestId":"r","origin":"http://h","method":"POST","url":"/","headers":[["host","h"]]}in',

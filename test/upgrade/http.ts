@@ -1,4 +1,4 @@
-import type { PortOf } from '../support/stored-samples/contents.js';
+import type { PortOf } from '../support/stored-samples/contents.ts';
 
 /** A listener, a method and a path, then the JSON body if there is one. */
 export type Call = readonly [listener: string, request: string, body?: object | undefined];

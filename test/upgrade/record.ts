@@ -5,10 +5,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { startNats } from '../support/cluster/nats-server.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.js';
-import { packFolder, writeGolden } from './archive.js';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { startNats } from '../support/cluster/nats-server.ts';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.ts';
+import { packFolder, writeGolden } from './archive.ts';
 import {
   AUTHENTICATION,
   NATS_LAYOUT,
@@ -16,10 +16,10 @@ import {
   STORES,
   type Recording,
   type ReleasedStore,
-} from './contents.js';
-import { ADMIN } from './http.js';
-import { PAGING_MEMORY_BYTES } from './samples/index-pages.js';
-import { clusterSurface, surface } from './surface.js';
+} from './contents.ts';
+import { ADMIN } from './http.ts';
+import { PAGING_MEMORY_BYTES } from './samples/index-pages.ts';
+import { clusterSurface, surface } from './surface.ts';
 
 /** Acknowledgements are written without waiting, and a cluster's node takes its partitions one by one. */
 const SETTLE_MS = 3000;

@@ -1,10 +1,10 @@
 // The forms in which programs that were written for 0.7.0 end a lease through `startPolymq`.
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../src/core/channel-name.js';
-import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.js';
-import { useServer } from '../support/broker/server.js';
-import { batchOf } from '../support/core/batches.js';
-import { createWindow, lease, sharingFormat, WINDOW } from '../support/core/windows.js';
+import type { ChannelName } from '../../src/core/channel-name.ts';
+import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.ts';
+import { useServer } from '../support/broker/server.ts';
+import { batchOf } from '../support/core/batches.ts';
+import { createWindow, lease, sharingFormat, WINDOW } from '../support/core/windows.ts';
 
 const server = useServer({ connectors: [] });
 

@@ -1,21 +1,21 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../src/app/index.js';
-import { configFrom } from '../../src/app/read-config.js';
-import { importStore } from '../../src/app/store/stopped-store.js';
-import { SystemIds } from '../../src/base/ids.js';
-import { silentLog } from '../../src/base/log.js';
-import { verifyStore } from '../../src/journal/disk/index.js';
-import { temporaryFolder } from '../support/harness/folder.js';
-import { SCALE } from '../support/harness/switches.js';
-import { unpackFolder } from './archive.js';
+import { startPolymq, type RunningBroker } from '../../src/app/index.ts';
+import { configFrom } from '../../src/app/read-config.ts';
+import { importStore } from '../../src/app/store/stopped-store.ts';
+import { SystemIds } from '../../src/base/ids.ts';
+import { silentLog } from '../../src/base/log.ts';
+import { verifyStore } from '../../src/journal/disk/index.ts';
+import { temporaryFolder } from '../support/harness/folder.ts';
+import { SCALE } from '../support/harness/switches.ts';
+import { unpackFolder } from './archive.ts';
 import {
   clockOfRecording,
   isOfNewestRelease,
   releasedStoreOptions,
   STORES,
   testReleasedContents,
-} from './contents.js';
+} from './contents.ts';
 
 const FIXTURES = STORES.filter(({ isCluster }) => !isCluster).flatMap((release) =>
   ['killed-store', 'stopped-store', 'export', ...(release.hasBackup ? ['backup'] : [])].map((fixture) => ({

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { SystemClock } from '../../src/base/clock.js';
-import { startServer } from '../support/broker/server.js';
-import { readGolden } from './archive.js';
-import { RELEASES } from './contents.js';
-import { missingFrom, surface, type Load } from './surface.js';
+import { SystemClock } from '../../src/base/clock.ts';
+import { startServer } from '../support/broker/server.ts';
+import { readGolden } from './archive.ts';
+import { RELEASES } from './contents.ts';
+import { missingFrom, surface, type Load } from './surface.ts';
 
 const CHANGED_ON_PURPOSE = [
   // Without logins, the broker listens on loopback, and only an explicit `false` allows another address.
@@ -47,7 +47,7 @@ it('keeps every export, setting, default, command, flag, strict point, route, JS
   onTestFinished(() => broker.stop());
   // `/ping` leaves out an uptime of 0 seconds.
   clock.offsetMs = 1_000;
-  const load: Load = (path) => import(/* @vite-ignore */ `../../src/${path}.js`);
+  const load: Load = (path) => import(/* @vite-ignore */ `../../src/${path}.ts`);
   const now = await surface(load, (listener) => broker.address(listener).port);
   const released = RELEASES.flatMap((release) => readGolden(`${release}/surface`));
   expect(new Set(missingFrom(now, released))).toEqual(new Set(CHANGED_ON_PURPOSE));

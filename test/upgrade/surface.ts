@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { connect } from 'amqplib';
-import type { PortOf } from '../support/stored-samples/contents.js';
-import { ask, call, type Call } from './http.js';
+import type { PortOf } from '../support/stored-samples/contents.ts';
+import { ask, call, type Call } from './http.ts';
 
 /* Everything that a program can depend on, as one line of text for each name. A release's lines must never disappear. */
 

@@ -1,6 +1,6 @@
 import { render } from 'preact';
-import { App } from './app.js';
-import { applyStoredTheme } from './lib/theme.js';
+import { App } from './app.tsx';
+import { applyStoredTheme } from './lib/theme.ts';
 import './styles/base.css';
 import './styles/layout.css';
 import './styles/controls.css';

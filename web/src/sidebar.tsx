@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks';
-import { token } from './api/client.js';
+import { token } from './api/client.ts';
 import logo from './icon.svg';
-import { linkTo } from './lib/route.js';
-import { switchTheme } from './lib/theme.js';
-import { Icon, type IconName } from './ui/icon.js';
+import { linkTo } from './lib/route.ts';
+import { switchTheme } from './lib/theme.ts';
+import { Icon, type IconName } from './ui/icon.tsx';
 
 const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: string, icon: IconName])[]>> =
   {

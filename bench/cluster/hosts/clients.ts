@@ -1,7 +1,7 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
 import type { ChannelModel } from 'amqplib';
-import { until } from '../../../test/support/harness/patience.js';
+import { until } from '../../../test/support/harness/patience.ts';
 
 const HOLD_MS = 500;
 const PREFETCH = 50;

@@ -3,14 +3,14 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { connect as connectNats } from '@nats-io/transport-node';
 import { connect, type ChannelModel } from 'amqplib';
-import { Disk } from '../../../test/support/deployments/disk.js';
-import { Hosts } from '../../../test/support/deployments/hosts.js';
-import { Network } from '../../../test/support/deployments/network.js';
-import { Program } from '../../../test/support/deployments/program.js';
-import { until } from '../../../test/support/harness/patience.js';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { RABBITMQ_PREFIX, rabbitmq } from '../../server/rabbitmq.js';
-import { amqpClients, natsClients, type Clients } from './clients.js';
+import { Disk } from '../../../test/support/deployments/disk.ts';
+import { Hosts } from '../../../test/support/deployments/hosts.ts';
+import { Network } from '../../../test/support/deployments/network.ts';
+import { Program } from '../../../test/support/deployments/program.ts';
+import { until } from '../../../test/support/harness/patience.ts';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { RABBITMQ_PREFIX, rabbitmq } from '../../server/rabbitmq.ts';
+import { amqpClients, natsClients, type Clients } from './clients.ts';
 
 const DISK_BYTES = 2 * 1024 ** 3;
 

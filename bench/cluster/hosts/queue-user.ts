@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { deferred, type Deferred } from '../../../src/base/deferred.js';
-import type { Clients, Send } from './clients.js';
+import { deferred, type Deferred } from '../../../src/base/deferred.ts';
+import type { Clients, Send } from './clients.ts';
 
 const BETWEEN_SENDS_MS = 100;
 

@@ -2,11 +2,11 @@
 import { createWriteStream } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { hostsMissing } from '../../../test/support/deployments/hosts.js';
-import { markdownTable } from '../../harness/report.js';
-import { sum } from '../../harness/stats.js';
-import { natsHosts, polymqHosts, rabbitmqHosts, type ThreeHosts } from './contenders.js';
-import { QueueUser } from './queue-user.js';
+import { hostsMissing } from '../../../test/support/deployments/hosts.ts';
+import { markdownTable } from '../../harness/report.ts';
+import { sum } from '../../harness/stats.ts';
+import { natsHosts, polymqHosts, rabbitmqHosts, type ThreeHosts } from './contenders.ts';
+import { QueueUser } from './queue-user.ts';
 
 const QUEUES = 12;
 const PAUSED_MS = 1_000;

@@ -1,15 +1,15 @@
-import { amqp } from '../../../test/support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../test/support/uniform-clients/amqp10.js';
-import type { Protocol as RigProtocol } from '../../../test/support/uniform-clients/client.js';
-import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.js';
-import { kafka } from '../../../test/support/uniform-clients/kafka.js';
-import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.js';
-import { native } from '../../../test/support/uniform-clients/native.js';
-import { pubSub } from '../../../test/support/uniform-clients/pubsub.js';
-import { sns } from '../../../test/support/uniform-clients/sns.js';
-import { manageEntity } from '../../client/service-bus.js';
-import type { Case, Protocol, Scene } from '../case.js';
-import { callStomp, open, openStomp, times } from '../clients.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../test/support/uniform-clients/amqp10.ts';
+import type { Protocol as RigProtocol } from '../../../test/support/uniform-clients/client.ts';
+import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.ts';
+import { kafka } from '../../../test/support/uniform-clients/kafka.ts';
+import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.ts';
+import { native } from '../../../test/support/uniform-clients/native.ts';
+import { pubSub } from '../../../test/support/uniform-clients/pubsub.ts';
+import { sns } from '../../../test/support/uniform-clients/sns.ts';
+import { manageEntity } from '../../client/service-bus.ts';
+import type { Case, Protocol, Scene } from '../case.ts';
+import { callStomp, open, openStomp, times } from '../clients.ts';
 
 type Cycle = (name: string) => Promise<unknown>;
 

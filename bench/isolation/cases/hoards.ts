@@ -1,11 +1,11 @@
 // Clients that make the broker hold memory.
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Case, Kind, Scene } from '../case.js';
-import { inParallel, times } from '../clients.js';
-import { HTTP_TARGETS } from '../hoarding/http-targets.js';
-import { throughRelay } from '../hoarding/relay.js';
-import { SESSION_TARGETS } from '../hoarding/session-targets.js';
-import { ignore, type Send, type Target } from '../hoarding/target.js';
+import type { Case, Kind, Scene } from '../case.ts';
+import { inParallel, times } from '../clients.ts';
+import { HTTP_TARGETS } from '../hoarding/http-targets.ts';
+import { throughRelay } from '../hoarding/relay.ts';
+import { SESSION_TARGETS } from '../hoarding/session-targets.ts';
+import { ignore, type Send, type Target } from '../hoarding/target.ts';
 
 /** More than any handshake, and less than one message. */
 const READ_BYTES = 32 * 1024;

@@ -1,7 +1,7 @@
-import type { Case } from '../case.js';
-import { CHURNS } from './churns.js';
-import { COSTLY } from './costly/index.js';
-import { HOARDS } from './hoards.js';
-import { RECONNECTS } from './reconnects.js';
+import type { Case } from '../case.ts';
+import { CHURNS } from './churns.ts';
+import { COSTLY } from './costly/index.ts';
+import { HOARDS } from './hoards.ts';
+import { RECONNECTS } from './reconnects.ts';
 
 export const CASES: readonly Case[] = [RECONNECTS, CHURNS, COSTLY, HOARDS].flat();

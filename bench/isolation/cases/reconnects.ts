@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
-import { amqp } from '../../../test/support/uniform-clients/amqp.js';
-import { Peer } from '../../../test/support/uniform-clients/amqp10-peer.js';
-import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.js';
-import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
-import { NativeConnection } from '../../client/native.js';
-import { ProtoWriter } from '../../client/proto.js';
-import { PubSubConnection } from '../../client/pubsub.js';
-import { SqsConnection } from '../../client/sqs.js';
-import type { Case, Protocol, Scene } from '../case.js';
-import { callStomp, openStomp } from '../clients.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.ts';
+import { Peer } from '../../../test/support/uniform-clients/amqp10-peer.ts';
+import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.ts';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.ts';
+import { NativeConnection } from '../../client/native.ts';
+import { ProtoWriter } from '../../client/proto.ts';
+import { PubSubConnection } from '../../client/pubsub.ts';
+import { SqsConnection } from '../../client/sqs.ts';
+import type { Case, Protocol, Scene } from '../case.ts';
+import { callStomp, openStomp } from '../clients.ts';
 
 function reconnects(protocol: Protocol, visit: (scene: Scene) => Promise<unknown>): Case {
   return {

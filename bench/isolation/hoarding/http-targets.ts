@@ -2,17 +2,17 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { WebSocket } from 'ws';
-import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.js';
-import { native } from '../../../test/support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../../test/support/uniform-clients/pubsub.js';
-import { sqs } from '../../../test/support/uniform-clients/sqs.js';
-import { callHttp } from '../../client/call-http.js';
-import { NativeConnection } from '../../client/native.js';
-import { PubSubConnection } from '../../client/pubsub.js';
-import { SqsConnection } from '../../client/sqs.js';
-import type { Scene } from '../case.js';
-import { open, times } from '../clients.js';
-import { creates, ignore, sends, TEXT, type Send, type Target } from './target.js';
+import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.ts';
+import { native } from '../../../test/support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../../test/support/uniform-clients/pubsub.ts';
+import { sqs } from '../../../test/support/uniform-clients/sqs.ts';
+import { callHttp } from '../../client/call-http.ts';
+import { NativeConnection } from '../../client/native.ts';
+import { PubSubConnection } from '../../client/pubsub.ts';
+import { SqsConnection } from '../../client/sqs.ts';
+import type { Scene } from '../case.ts';
+import { open, times } from '../clients.ts';
+import { creates, ignore, sends, TEXT, type Send, type Target } from './target.ts';
 
 /** Writes requests without waiting for their responses, which it discards. */
 function pipeline(port: number, requests: string): Socket {

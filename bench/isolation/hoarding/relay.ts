@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
-import type { Scene } from '../case.js';
+import type { Scene } from '../case.ts';
 
 /**
  * Returns a scene whose clients reach a listener through a relay, which stops reading each connection after `readBytes`. So any client

@@ -1,15 +1,15 @@
 // The protocols with sessions of their own.
-import { amqp } from '../../../test/support/uniform-clients/amqp.js';
-import { encode, Peer } from '../../../test/support/uniform-clients/amqp10-peer.js';
-import { kafka } from '../../../test/support/uniform-clients/kafka.js';
-import { mqtt } from '../../../test/support/uniform-clients/mqtt.js';
-import { serviceBus } from '../../../test/support/uniform-clients/service-bus.js';
-import { stomp } from '../../../test/support/uniform-clients/stomp.js';
-import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
-import type { Scene } from '../case.js';
-import { open, openStomp, times } from '../clients.js';
-import { MIB } from '../limits.js';
-import { BODY, creates, ignore, sends, sendsInTransaction, type Send, type Target } from './target.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.ts';
+import { encode, Peer } from '../../../test/support/uniform-clients/amqp10-peer.ts';
+import { kafka } from '../../../test/support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../test/support/uniform-clients/mqtt.ts';
+import { serviceBus } from '../../../test/support/uniform-clients/service-bus.ts';
+import { stomp } from '../../../test/support/uniform-clients/stomp.ts';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.ts';
+import type { Scene } from '../case.ts';
+import { open, openStomp, times } from '../clients.ts';
+import { MIB } from '../limits.ts';
+import { BODY, creates, ignore, sends, sendsInTransaction, type Send, type Target } from './target.ts';
 
 const PARTITIONS = 50;
 

@@ -2,9 +2,9 @@ import type {
   Client,
   Protocol as RigProtocol,
   TransactionalClient,
-} from '../../../test/support/uniform-clients/client.js';
-import type { Protocol, Scene } from '../case.js';
-import { open } from '../clients.js';
+} from '../../../test/support/uniform-clients/client.ts';
+import type { Protocol, Scene } from '../case.ts';
+import { open } from '../clients.ts';
 
 /** Large, and within the limits of every protocol. */
 export const TEXT = 'x'.repeat(200 * 1024);

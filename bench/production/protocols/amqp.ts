@@ -1,7 +1,7 @@
-import { publishTemplate } from '../../client/amqp-frames.js';
-import { AmqpConnection, type AmqpHandlers } from '../../client/amqp.js';
-import { bodyText, readSequence, writeSequence } from '../../client/body.js';
-import { USER, type Endpoint, type Protocol } from '../shape.js';
+import { publishTemplate } from '../../client/amqp-frames.ts';
+import { AmqpConnection, type AmqpHandlers } from '../../client/amqp.ts';
+import { bodyText, readSequence, writeSequence } from '../../client/body.ts';
+import { USER, type Endpoint, type Protocol } from '../shape.ts';
 
 const PREFETCH = 100;
 

@@ -1,10 +1,10 @@
-import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
-import { readBatchHeader, splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
-import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.js';
-import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../../client/body.js';
-import { openSocket } from '../../client/socket.js';
-import { expect, sleep } from '../../load/job.js';
-import { repeatUntilClosed, USER, WAIT_SECONDS, type Endpoint, type Protocol } from '../shape.js';
+import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.ts';
+import { readBatchHeader, splitBatches } from '../../../src/connectors/kafka/wire/batch/header.ts';
+import { KafkaWireClient } from '../../../test/support/protocol-helpers/kafka-wire.ts';
+import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../../client/body.ts';
+import { openSocket } from '../../client/socket.ts';
+import { expect, sleep } from '../../load/job.ts';
+import { repeatUntilClosed, USER, WAIT_SECONDS, type Endpoint, type Protocol } from '../shape.ts';
 
 const TIMEOUT_MS = 60_000;
 const LEADER_POLL_MS = 100;

@@ -1,7 +1,7 @@
 import { generate } from 'mqtt-packet';
-import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../../client/body.js';
-import { connectMqtt } from '../../client/mqtt.js';
-import { MQTT_ROOT, USER, type Protocol } from '../shape.js';
+import { BODY_BYTES, bodyText, readSequence, writeSequence } from '../../client/body.ts';
+import { connectMqtt } from '../../client/mqtt.ts';
+import { MQTT_ROOT, USER, type Protocol } from '../shape.ts';
 
 const PUBACK = 0x40;
 

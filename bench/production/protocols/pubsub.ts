@@ -1,7 +1,7 @@
-import { readSequence, writeSequence } from '../../client/body.js';
-import { PubSubConnection, pubsubPublishTemplate, type PullStream } from '../../client/pubsub.js';
-import { expect } from '../../load/job.js';
-import { USER, type Endpoint, type Protocol } from '../shape.js';
+import { readSequence, writeSequence } from '../../client/body.ts';
+import { PubSubConnection, pubsubPublishTemplate, type PullStream } from '../../client/pubsub.ts';
+import { expect } from '../../load/job.ts';
+import { USER, type Endpoint, type Protocol } from '../shape.ts';
 
 const topicOf = (name: string): string => `projects/bench/topics/${name}`;
 const subscriptionOf = (name: string): string => `projects/bench/subscriptions/${name}`;

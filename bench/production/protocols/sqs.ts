@@ -1,6 +1,6 @@
-import { SEQUENCE_DIGITS } from '../../client/body.js';
-import { SqsConnection, sqsSendTemplate, type SqsReceived } from '../../client/sqs.js';
-import { repeatUntilClosed, WAIT_SECONDS, type Endpoint, type Protocol } from '../shape.js';
+import { SEQUENCE_DIGITS } from '../../client/body.ts';
+import { SqsConnection, sqsSendTemplate, type SqsReceived } from '../../client/sqs.ts';
+import { repeatUntilClosed, WAIT_SECONDS, type Endpoint, type Protocol } from '../shape.ts';
 
 const RECEIVE_MAX = 10;
 

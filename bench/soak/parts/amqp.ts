@@ -1,10 +1,10 @@
 import type { Channel, Options } from 'amqplib';
-import { amqp } from '../../../test/support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../test/support/uniform-clients/amqp10.js';
-import { stompWs } from '../../../test/support/uniform-clients/stomp.js';
-import { bodyText } from '../../client/body.js';
-import type { Load } from '../load.js';
-import { addQueue, addVisitors, queueOf } from '../queues.js';
+import { amqp } from '../../../test/support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../test/support/uniform-clients/amqp10.ts';
+import { stompWs } from '../../../test/support/uniform-clients/stomp.ts';
+import { bodyText } from '../../client/body.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addVisitors, queueOf } from '../queues.ts';
 
 const EXCHANGE = 'soak';
 const FLOWS = [

@@ -1,9 +1,9 @@
-import { arnOf } from '../../../test/support/uniform-clients/aws.js';
-import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.js';
-import { sns } from '../../../test/support/uniform-clients/sns.js';
-import { sqs, sqsFifo } from '../../../test/support/uniform-clients/sqs.js';
-import type { Load } from '../load.js';
-import { addQueue, addTemporaryQueues, queueOf, withFields } from '../queues.js';
+import { arnOf } from '../../../test/support/uniform-clients/aws.ts';
+import { eventBridge } from '../../../test/support/uniform-clients/eventbridge.ts';
+import { sns } from '../../../test/support/uniform-clients/sns.ts';
+import { sqs, sqsFifo } from '../../../test/support/uniform-clients/sqs.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addTemporaryQueues, queueOf, withFields } from '../queues.ts';
 
 /** A FIFO message group gets this many batches and is never used again, like the group of an order. */
 const BATCHES_PER_GROUP = 4;

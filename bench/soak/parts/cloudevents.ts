@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
-import { askHttp, openHttp } from '../http.js';
-import type { Load } from '../load.js';
+import { askHttp, openHttp } from '../http.ts';
+import type { Load } from '../load.ts';
 
 const CHANNEL = 'soak.cloudevents';
 const DATA_LINE = 'data:';

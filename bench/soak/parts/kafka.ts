@@ -1,6 +1,6 @@
-import { kafka } from '../../../test/support/uniform-clients/kafka.js';
-import type { Load } from '../load.js';
-import { addQueue, addTemporaryQueues, withFields } from '../queues.js';
+import { kafka } from '../../../test/support/uniform-clients/kafka.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addTemporaryQueues, withFields } from '../queues.ts';
 
 /** As long as the Events Store channels keep theirs. The default of seven days would make the disk use grow. */
 const RETENTION = { 'retention.ms': '120000' };

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.js';
-import { mqtt } from '../../../test/support/uniform-clients/mqtt.js';
-import { sqs } from '../../../test/support/uniform-clients/sqs.js';
-import { bodyText } from '../../client/body.js';
-import { askHttp } from '../http.js';
-import type { Load } from '../load.js';
-import { addQueue, queueOf, withFields } from '../queues.js';
+import { MqttConnection } from '../../../test/support/uniform-clients/mqtt-connection.ts';
+import { mqtt } from '../../../test/support/uniform-clients/mqtt.ts';
+import { sqs } from '../../../test/support/uniform-clients/sqs.ts';
+import { bodyText } from '../../client/body.ts';
+import { askHttp } from '../http.ts';
+import type { Load } from '../load.ts';
+import { addQueue, queueOf, withFields } from '../queues.ts';
 
 const FLOWS = [
   { name: 'mqtt', qos: 1, batch: 10 },

@@ -1,8 +1,8 @@
-import { eventsStore, native } from '../../../test/support/uniform-clients/native.js';
-import type { NativeClient } from '../../../test/support/protocol-helpers/native-client.js';
-import { askHttp } from '../http.js';
-import type { Load } from '../load.js';
-import { addQueue, addVisitors, WAIT_MS } from '../queues.js';
+import { eventsStore, native } from '../../../test/support/uniform-clients/native.ts';
+import type { NativeClient } from '../../../test/support/protocol-helpers/native-client.ts';
+import { askHttp } from '../http.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addVisitors, WAIT_MS } from '../queues.ts';
 
 const EVENTS = 'soak.events';
 const QUERIES = 'soak.queries';

@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
-import type { Client, Consumer } from '../../../test/support/uniform-clients/client.js';
-import { pubSub } from '../../../test/support/uniform-clients/pubsub.js';
-import type { Load } from '../load.js';
-import { addQueue, addTemporaryQueues } from '../queues.js';
+import type { Client, Consumer } from '../../../test/support/uniform-clients/client.ts';
+import { pubSub } from '../../../test/support/uniform-clients/pubsub.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addTemporaryQueues } from '../queues.ts';
 
 const STREAM = { prefetch: 1000, leaseMs: 60_000 };
 

@@ -1,6 +1,6 @@
-import { serviceBus } from '../../../test/support/uniform-clients/service-bus.js';
-import type { Load } from '../load.js';
-import { addQueue, addTemporaryQueues, queueOf, WAIT_MS, withFields } from '../queues.js';
+import { serviceBus } from '../../../test/support/uniform-clients/service-bus.ts';
+import type { Load } from '../load.ts';
+import { addQueue, addTemporaryQueues, queueOf, WAIT_MS, withFields } from '../queues.ts';
 
 const SESSIONS = 'service-bus-sessions';
 

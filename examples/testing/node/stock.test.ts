@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { PubSub, type Subscription } from '@google-cloud/pubsub';
 import { startTestBroker, type TestBroker } from 'polymq/testing';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
-import { startStock, type Reserve } from './stock.js';
+import { startStock, type Reserve } from './stock.ts';
 
 const MINUTE = 60_000;
 // A wait returns as soon as it is met, so a long limit costs nothing.

@@ -1,11 +1,11 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { constants } from 'node:zlib';
-import { textEntry } from '../entries.js';
-import { embeddedBroker, stagePayload, type Payload } from '../payload.js';
-import { ROOT, VERSION } from '../stage.js';
-import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.js';
-import { zip } from '../zip.js';
+import { textEntry } from '../entries.ts';
+import { embeddedBroker, stagePayload, type Payload } from '../payload.ts';
+import { ROOT, VERSION } from '../stage.ts';
+import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.ts';
+import { zip } from '../zip.ts';
 
 /** Keeps the SDK from calling Microsoft, changing the user's profile and leaving build servers behind. */
 export const DOTNET_ENVIRONMENT = {

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { licenceEntry, readEntries } from '../entries.js';
-import { ROOT, VERSION } from '../stage.js';
-import type { PackageStep } from '../step.js';
-import { tarGz } from '../tar.js';
+import { licenceEntry, readEntries } from '../entries.ts';
+import { ROOT, VERSION } from '../stage.ts';
+import type { PackageStep } from '../step.ts';
+import { tarGz } from '../tar.ts';
 
 const FOLDER = 'polymq-go';
 

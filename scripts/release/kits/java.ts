@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { licenceEntry, readEntries, textEntry } from '../entries.js';
-import { embeddedBroker, stagePayload, type Payload } from '../payload.js';
-import { ROOT, VERSION } from '../stage.js';
-import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.js';
-import { zip } from '../zip.js';
+import { licenceEntry, readEntries, textEntry } from '../entries.ts';
+import { embeddedBroker, stagePayload, type Payload } from '../payload.ts';
+import { ROOT, VERSION } from '../stage.ts';
+import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.ts';
+import { zip } from '../zip.ts';
 
 const PROJECT = join(ROOT, 'kits/java');
 const SOURCES = join(PROJECT, 'src/main/java');

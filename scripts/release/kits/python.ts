@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { licenceEntry, readEntries, textEntry } from '../entries.js';
-import { stagePayload, type Payload } from '../payload.js';
-import { ROOT, VERSION } from '../stage.js';
-import type { PackageStep } from '../step.js';
-import { zip } from '../zip.js';
+import { licenceEntry, readEntries, textEntry } from '../entries.ts';
+import { stagePayload, type Payload } from '../payload.ts';
+import { ROOT, VERSION } from '../stage.ts';
+import type { PackageStep } from '../step.ts';
+import { zip } from '../zip.ts';
 
 const INFO = `polymq-${VERSION}.dist-info`;
 const TAG = 'py3-none-any';

@@ -1,11 +1,11 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { exportCluster } from '../../cluster/transfer/index.js';
-import { exportState, type PortableItem, type PortableStats } from '../../core/recovery/portable.js';
-import type { OpenBackup } from '../../ops/backup/backups.js';
-import { restoreRouting } from '../store/stored-channels.js';
-import { SnapshotJournal } from './snapshot-journal.js';
-import { SnapshotReader, type FetchRanges } from './snapshot-reader.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { exportCluster } from '../../cluster/transfer/index.ts';
+import { exportState, type PortableItem, type PortableStats } from '../../core/recovery/portable.ts';
+import type { OpenBackup } from '../../ops/backup/backups.ts';
+import { restoreRouting } from '../store/stored-channels.ts';
+import { SnapshotJournal } from './snapshot-journal.ts';
+import { SnapshotReader, type FetchRanges } from './snapshot-reader.ts';
 
 export interface SnapshotExport {
   readonly backup: OpenBackup;

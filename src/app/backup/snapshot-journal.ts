@@ -1,8 +1,8 @@
-import { ENTRY_HEADER_BYTES, type Checkpoint, type Position } from '../../core/ports/journal.js';
-import { emptyImage, type MemoryImage } from '../../journal/memory/entry-table.js';
-import { MemoryJournal } from '../../journal/memory/memory-journal.js';
-import type { PartitionHead } from '../../ops/backup/node-snapshots.js';
-import type { SnapshotReader } from './snapshot-reader.js';
+import { ENTRY_HEADER_BYTES, type Checkpoint, type Position } from '../../core/ports/journal.ts';
+import { emptyImage, type MemoryImage } from '../../journal/memory/entry-table.ts';
+import { MemoryJournal } from '../../journal/memory/memory-journal.ts';
+import type { PartitionHead } from '../../ops/backup/node-snapshots.ts';
+import type { SnapshotReader } from './snapshot-reader.ts';
 
 /** What a journal is opened on. */
 export interface SnapshotSource {

@@ -1,6 +1,6 @@
-import { DamagedBytes, type Position } from '../../core/ports/journal.js';
-import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../../ops/api/requests/limits.js';
-import type { ByteRange, ReadRequest, SnapshotBytes } from '../../ops/backup/node-snapshots.js';
+import { DamagedBytes, type Position } from '../../core/ports/journal.ts';
+import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../../ops/api/requests/limits.ts';
+import type { ByteRange, ReadRequest, SnapshotBytes } from '../../ops/backup/node-snapshots.ts';
 
 /** Reads from the snapshot of one partition, over the admin API. */
 export type FetchRanges = (of: ReadRequest['of'], ranges: readonly ByteRange[]) => Promise<SnapshotBytes>;

@@ -1,4 +1,4 @@
-import type { SendOption } from '../../connectors/kit/presentation.js';
+import type { SendOption } from '../../connectors/kit/presentation.ts';
 
 /** What the descriptors say about the resource that a channel name would stand for. */
 interface ChannelOptions {
@@ -9,7 +9,7 @@ interface ChannelOptions {
 
 /** Loads the descriptors, so a plain send does not call it. Undefined: the name has no protocol's prefix. */
 export async function channelOptionsOf(channel: string): Promise<ChannelOptions | undefined> {
-  const { CHANNELS, DESCRIPTORS } = await import('../serving/connectors.js');
+  const { CHANNELS, DESCRIPTORS } = await import('../serving/connectors.ts');
   const kind = CHANNELS.find(({ prefix }) => channel.startsWith(prefix))?.kind;
   const found = DESCRIPTORS.flatMap(({ protocols }) => protocols.flatMap(({ kinds }) => kinds)).find(
     (one) => one.kind === kind,

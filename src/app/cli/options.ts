@@ -1,13 +1,13 @@
 import { InvalidArgumentError, Option, type Command, Help } from 'commander';
-import { didYouMean } from '../../input/files/suggest.js';
-import { ConfigError, type Loaded } from '../../ops/config/load.js';
-import { textOfDefault, type Setting } from '../../ops/config/setting.js';
-import { privateDefaults } from '../dev/private-broker.js';
-import { ignoredDevVariables } from '../profile.js';
-import { misspeltVariables, readConfig } from '../read-config.js';
-import { SETTINGS, type Config } from '../settings.js';
-import { addImportOptions, importRequestOf, repeated } from './broker/import-options.js';
-import { CommandFailure, EXIT, type Terminal } from './terminal/output.js';
+import { didYouMean } from '../../input/files/suggest.ts';
+import { ConfigError, type Loaded } from '../../ops/config/load.ts';
+import { textOfDefault, type Setting } from '../../ops/config/setting.ts';
+import { privateDefaults } from '../dev/private-broker.ts';
+import { ignoredDevVariables } from '../profile.ts';
+import { misspeltVariables, readConfig } from '../read-config.ts';
+import { SETTINGS, type Config } from '../settings.ts';
+import { addImportOptions, importRequestOf, repeated } from './broker/import-options.ts';
+import { CommandFailure, EXIT, type Terminal } from './terminal/output.ts';
 
 /** Gives a command `--config`, `--all`, `--only`, `--strict`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {

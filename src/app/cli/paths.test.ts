@@ -2,10 +2,10 @@ import { existsSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from '
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { ManualClock } from '../../base/clock.js';
-import { startPolymq } from '../start.js';
-import { runProgram } from './program.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { startPolymq } from '../start.ts';
+import { runProgram } from './program.ts';
 
 let folder: ReturnType<typeof temporaryFolder>;
 let bad: readonly (readonly [path: string, reason: string])[];

@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:http';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { runProgram } from './program.js';
+import { ManualClock } from '../../base/clock.ts';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { runProgram } from './program.ts';
 
 interface Ran {
   readonly code: number;

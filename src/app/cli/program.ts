@@ -1,6 +1,6 @@
 import { Command, CommanderError } from 'commander';
-import { VERSION } from '../version.js';
-import { CommandFailure, escaping, EXIT, synced, written, type Terminal } from './terminal/output.js';
+import { VERSION } from '../version.ts';
+import { CommandFailure, escaping, EXIT, synced, written, type Terminal } from './terminal/output.ts';
 
 type Define = (
   program: Command,
@@ -16,46 +16,46 @@ interface CommandModule {
 
 /** In the order of the help. */
 const MODULES: readonly CommandModule[] = [
-  { names: ['dev'], load: async () => (await import('./broker/serve.js')).devCommand },
-  { names: ['exec'], load: async () => (await import('./exec/command.js')).execCommand },
-  { names: ['serve'], load: async () => (await import('./broker/serve.js')).serveCommand },
-  { names: ['config'], load: async () => (await import('./broker/config.js')).configCommand },
-  { names: ['import'], load: async () => (await import('./broker/import.js')).importCommand },
-  { names: ['migrate'], load: async () => (await import('./broker/migrate.js')).migrateCommand },
-  { names: ['store'], load: async () => (await import('./store/store.js')).storeCommand },
-  { names: ['backup'], load: async () => (await import('./store/backup.js')).backupCommand },
+  { names: ['dev'], load: async () => (await import('./broker/serve.ts')).devCommand },
+  { names: ['exec'], load: async () => (await import('./exec/command.ts')).execCommand },
+  { names: ['serve'], load: async () => (await import('./broker/serve.ts')).serveCommand },
+  { names: ['config'], load: async () => (await import('./broker/config.ts')).configCommand },
+  { names: ['import'], load: async () => (await import('./broker/import.ts')).importCommand },
+  { names: ['migrate'], load: async () => (await import('./broker/migrate.ts')).migrateCommand },
+  { names: ['store'], load: async () => (await import('./store/store.ts')).storeCommand },
+  { names: ['backup'], load: async () => (await import('./store/backup.ts')).backupCommand },
   {
     names: ['queues', 'logs', 'channels'],
-    load: async () => (await import('./resources/list-commands.js')).listCommands,
+    load: async () => (await import('./resources/list-commands.ts')).listCommands,
   },
-  { names: ['resources'], load: async () => (await import('./resources/resources.js')).resourcesCommand },
-  { names: ['topology'], load: async () => (await import('./resources/topology.js')).topologyCommand },
-  { names: ['problems'], load: async () => (await import('./resources/problems.js')).problemsCommand },
-  { names: ['schemas'], load: async () => (await import('./resources/schemas.js')).schemasCommand },
-  { names: ['connections'], load: async () => (await import('./broker/connections.js')).connectionsCommand },
-  { names: ['send'], load: async () => (await import('./messages/send.js')).sendCommand },
-  { names: ['receive'], load: async () => (await import('./messages/receive.js')).receiveCommand },
+  { names: ['resources'], load: async () => (await import('./resources/resources.ts')).resourcesCommand },
+  { names: ['topology'], load: async () => (await import('./resources/topology.ts')).topologyCommand },
+  { names: ['problems'], load: async () => (await import('./resources/problems.ts')).problemsCommand },
+  { names: ['schemas'], load: async () => (await import('./resources/schemas.ts')).schemasCommand },
+  { names: ['connections'], load: async () => (await import('./broker/connections.ts')).connectionsCommand },
+  { names: ['send'], load: async () => (await import('./messages/send.ts')).sendCommand },
+  { names: ['receive'], load: async () => (await import('./messages/receive.ts')).receiveCommand },
   {
     names: ['peek', 'purge', 'move'],
-    load: async () => (await import('./messages/message-commands.js')).messageCommands,
+    load: async () => (await import('./messages/message-commands.ts')).messageCommands,
   },
   {
     names: ['search', 'redrive', 'discard'],
-    load: async () => (await import('./messages/search-commands.js')).searchCommands,
+    load: async () => (await import('./messages/search-commands.ts')).searchCommands,
   },
-  { names: ['tail'], load: async () => (await import('./messages/tail.js')).tailCommand },
-  { names: ['trace'], load: async () => (await import('./traces/trace.js')).traceCommand },
-  { names: ['alias'], load: async () => (await import('./resources/alias.js')).aliasCommand },
-  { names: ['cluster'], load: async () => (await import('./broker/cluster.js')).clusterCommand },
-  { names: ['cluster'], load: async () => (await import('./cluster-init/command.js')).clusterInitCommand },
-  { names: ['secure'], load: async () => (await import('./security/secure.js')).secureCommand },
-  { names: ['users'], load: async () => (await import('./security/users.js')).usersCommand },
-  { names: ['audit'], load: async () => (await import('./security/audit.js')).auditCommand },
-  { names: ['cluster'], load: async () => (await import('./store/accept-loss.js')).acceptLossCommand },
-  { names: ['mcp'], load: async () => (await import('./mcp/command.js')).mcpCommand },
+  { names: ['tail'], load: async () => (await import('./messages/tail.ts')).tailCommand },
+  { names: ['trace'], load: async () => (await import('./traces/trace.ts')).traceCommand },
+  { names: ['alias'], load: async () => (await import('./resources/alias.ts')).aliasCommand },
+  { names: ['cluster'], load: async () => (await import('./broker/cluster.ts')).clusterCommand },
+  { names: ['cluster'], load: async () => (await import('./cluster-init/command.ts')).clusterInitCommand },
+  { names: ['secure'], load: async () => (await import('./security/secure.ts')).secureCommand },
+  { names: ['users'], load: async () => (await import('./security/users.ts')).usersCommand },
+  { names: ['audit'], load: async () => (await import('./security/audit.ts')).auditCommand },
+  { names: ['cluster'], load: async () => (await import('./store/accept-loss.ts')).acceptLossCommand },
+  { names: ['mcp'], load: async () => (await import('./mcp/command.ts')).mcpCommand },
   {
     names: ['completion', '__complete'],
-    load: async () => (await import('./completion/command.js')).completionCommands,
+    load: async () => (await import('./completion/command.ts')).completionCommands,
   },
 ];
 
@@ -77,7 +77,7 @@ async function programFor(argv: readonly string[], terminal: Terminal): Promise<
   const modules = modulesFor(argv);
   for (const { load } of modules) (await load())(program, terminal, (other) => programFor(other, terminal));
   if (modules === MODULES || argv.some((word) => HELP_WORDS.includes(word)))
-    (await import('./protocol-help.js')).addProtocolsToHelp(program);
+    (await import('./protocol-help.ts')).addProtocolsToHelp(program);
   return program;
 }
 

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import type { KindPresentation, ProtocolDescription, SendOption } from '../../connectors/kit/presentation.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
+import type { KindPresentation, ProtocolDescription, SendOption } from '../../connectors/kit/presentation.ts';
+import { DESCRIPTORS } from '../serving/connectors.ts';
 
 const PROTOCOLS = DESCRIPTORS.flatMap(({ protocols }) => protocols);
 const PROTOCOL_NAMES = PROTOCOLS.map(({ name }) => name).join(', ');

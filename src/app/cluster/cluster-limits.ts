@@ -1,6 +1,6 @@
-import type { CoreLimits } from '../../core/core-context.js';
-import { coreLimits } from '../core-limits.js';
-import type { Config } from '../settings.js';
+import type { CoreLimits } from '../../core/core-context.ts';
+import { coreLimits } from '../core-limits.ts';
+import type { Config } from '../settings.ts';
 
 /** Replay fetches each commit as a separate stream message. A thousand take about a third of a second. */
 const CHECKPOINT_EVERY_COMMITS = 1_000;

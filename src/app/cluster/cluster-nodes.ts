@@ -1,10 +1,10 @@
-import { layoutOf } from '../../cluster/layout.js';
-import type { ClusterNode } from '../../cluster/node.js';
-import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { ClusterNodes, PartitionedNode } from '../../connectors/kit/cluster-nodes.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { Membership } from './membership.js';
-import { nodeBusOf } from './node-bus.js';
+import { layoutOf } from '../../cluster/layout.ts';
+import type { ClusterNode } from '../../cluster/node.ts';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import type { ClusterNodes, PartitionedNode } from '../../connectors/kit/cluster-nodes.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { Membership } from './membership.ts';
+import { nodeBusOf } from './node-bus.ts';
 
 /** `node` returns undefined in a cluster with one partition. */
 export function clusterNodes(

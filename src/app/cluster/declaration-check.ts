@@ -1,17 +1,17 @@
 // A node's check of its declarations against the cluster's definitions, before it reports ready (ADR-0102).
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { stringifyExactJson } from '../../base/exact-json.js';
-import type { Coordinator } from '../../cluster/contract.js';
-import { isOnAllNodes, requireOnAllNodes } from '../../cluster/features.js';
-import { reportOf } from '../../cluster/partitions/reports.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { Definitions } from '../../core/recovery/definitions.js';
-import { settingsOf, type Setting } from '../../ops/config/setting.js';
-import type { InstanceParts } from '../instance.js';
-import { enabledConnectors, valueAt } from '../serving/connectors.js';
-import { findProblems, summarize } from '../serving/rehearsal.js';
-import type { Config } from '../settings.js';
+import { stringifyExactJson } from '../../base/exact-json.ts';
+import type { Coordinator } from '../../cluster/contract.ts';
+import { isOnAllNodes, requireOnAllNodes } from '../../cluster/features.ts';
+import { reportOf } from '../../cluster/partitions/reports.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { Definitions } from '../../core/recovery/definitions.ts';
+import { settingsOf, type Setting } from '../../ops/config/setting.ts';
+import type { InstanceParts } from '../instance.ts';
+import { enabledConnectors, valueAt } from '../serving/connectors.ts';
+import { findProblems, summarize } from '../serving/rehearsal.ts';
+import type { Config } from '../settings.ts';
 
 /** The registry entry with the fingerprint of the configuration that the controller's leader applied last. */
 const APPLIED = { kind: 'polymq.configuration', key: 'applied' } as const;

@@ -1,11 +1,11 @@
 // What a stopping node does for its clients before its stages stop, and how it ends their waits.
-import type { Clock } from '../../base/clock.js';
-import { within } from '../../base/within.js';
-import type { ClusterNode } from '../../cluster/node.js';
-import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import { isShared, runsOnController } from '../serving/connectors.js';
-import type { Serving } from '../serving/serving.js';
-import type { Membership } from './membership.js';
+import type { Clock } from '../../base/clock.ts';
+import { within } from '../../base/within.ts';
+import type { ClusterNode } from '../../cluster/node.ts';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import { isShared, runsOnController } from '../serving/connectors.ts';
+import type { Serving } from '../serving/serving.ts';
+import type { Membership } from './membership.ts';
 
 /** How long the controller's leader drains its clients when it has a successor. What only the controller does pauses meanwhile. */
 const HAND_OVER_GRACE_MS = 100;

@@ -1,10 +1,10 @@
-import type { Log } from '../../base/log.js';
-import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.js';
-import type { ClusterNode } from '../../cluster/node.js';
-import { isFinalized, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import type { FinalizeOutcome } from '../../ops/cluster-status.js';
-import type { Inventory } from './inventory/inventory.js';
+import type { Log } from '../../base/log.ts';
+import { KEY_SPACE, keySpaceOf } from '../../cluster/keyed/keys.ts';
+import type { ClusterNode } from '../../cluster/node.ts';
+import { isFinalized, STORE_FEATURE_KIND } from '../../core/ports/store-features.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import type { FinalizeOutcome } from '../../ops/cluster-status.ts';
+import type { Inventory } from './inventory/inventory.ts';
 
 /** This release has no format of its own to finalize, and a node has a current catalog only in a finalized cluster. */
 export async function finalize({ access }: ClusterNode): Promise<FinalizeOutcome> {

@@ -1,20 +1,20 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
-import { probeCluster, probeServer } from '../../cluster/health/capacity-probe.js';
-import { CapacityReader } from '../../cluster/health/capacity.js';
-import { HealthMonitor } from '../../cluster/health/monitor.js';
-import { readStream, type ReplicaSources } from '../../cluster/health/replicas.js';
-import { readServers } from '../../cluster/health/servers.js';
-import { NatsStorage } from '../../cluster/health/storage.js';
-import { pause } from '../../cluster/held-calls.js';
-import { controllerReportOf, reportOf } from '../../cluster/partitions/reports.js';
-import { BrokerError } from '../../core/errors.js';
-import { journalNames } from '../../journal/jetstream/index.js';
-import type { Config } from '../settings.js';
-import { bucketName } from './streams.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Bus, Coordinator, Member } from '../../cluster/contract.ts';
+import { probeCluster, probeServer } from '../../cluster/health/capacity-probe.ts';
+import { CapacityReader } from '../../cluster/health/capacity.ts';
+import { HealthMonitor } from '../../cluster/health/monitor.ts';
+import { readStream, type ReplicaSources } from '../../cluster/health/replicas.ts';
+import { readServers } from '../../cluster/health/servers.ts';
+import { NatsStorage } from '../../cluster/health/storage.ts';
+import { pause } from '../../cluster/held-calls.ts';
+import { controllerReportOf, reportOf } from '../../cluster/partitions/reports.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { journalNames } from '../../journal/jetstream/index.ts';
+import type { Config } from '../settings.ts';
+import { bucketName } from './streams.ts';
 
 const ANSWER_TIMEOUT_MS = 2_000;
 /** No node has this service. Nodes of every release say so, which shows that they are alive. */

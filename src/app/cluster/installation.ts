@@ -1,10 +1,10 @@
 // Keeps two installations that share NATS servers and a NATS_NAME from becoming one cluster. See docs/adr/0105.
-import { endpointsOf } from '../../cluster/layout.js';
-import { BrokerError } from '../../core/errors.js';
-import { isStreamMissing } from '../../journal/jetstream/index.js';
-import { enabledConnectors } from '../serving/connectors.js';
-import type { Config } from '../settings.js';
-import type { Records } from './inventory/records.js';
+import { endpointsOf } from '../../cluster/layout.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { isStreamMissing } from '../../journal/jetstream/index.ts';
+import { enabledConnectors } from '../serving/connectors.ts';
+import type { Config } from '../settings.ts';
+import type { Records } from './inventory/records.ts';
 
 /** How the name of a Kubernetes Service ends, as the Helm chart writes it. */
 const SERVICE_SUFFIX = '.svc';

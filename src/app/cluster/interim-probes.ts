@@ -1,8 +1,8 @@
-import { within } from '../../base/within.js';
-import type { ApiListener } from '../../transport/api/listener.js';
-import type { InstanceParts } from '../instance.js';
-import type { Serving } from '../serving/serving.js';
-import { VERSION } from '../version.js';
+import { within } from '../../base/within.ts';
+import type { ApiListener } from '../../transport/api/listener.ts';
+import type { InstanceParts } from '../instance.ts';
+import type { Serving } from '../serving/serving.ts';
+import { VERSION } from '../version.ts';
 
 /** How often the API port is tried. Work that is quicker than this does not load the probes' code. */
 const TRY_EVERY_MS = 100;
@@ -15,7 +15,7 @@ export async function startProbes(
   reason: () => string,
 ): Promise<ApiListener> {
   const { config, clock, log } = parts;
-  const { joiningApi } = await import('./standby/api.js');
+  const { joiningApi } = await import('./standby/api.ts');
   const listener = joiningApi({ config, tls: serving.security.tls, version: VERSION, clock, log }, reason);
   await listener.start().catch(async (error: unknown) => {
     await listener.stop();

@@ -1,7 +1,7 @@
-import { joinWithRetries } from '../../cluster/join.js';
-import { BrokerError } from '../../core/errors.js';
-import type { StoppedStoreParts } from '../store/stopped-store.js';
-import { joinCluster, type Cluster } from './join.js';
+import { joinWithRetries } from '../../cluster/join.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { StoppedStoreParts } from '../store/stopped-store.ts';
+import { joinCluster, type Cluster } from './join.ts';
 
 /** How long a command waits for NATS servers that have just started, as they have before a restore. */
 const WAIT_MS_MAX = 60_000;

@@ -1,14 +1,14 @@
 // The refusals of a node that joins a running cluster, for `polymq config`. It writes nothing to NATS.
-import type { Clock } from '../../base/clock.js';
-import { silentLog, type Log } from '../../base/log.js';
-import { NatsUnreachable } from '../../cluster/join.js';
-import { explainDenial } from '../../cluster/nats/permissions.js';
-import { NodeProblems } from '../../cluster/problems.js';
-import type { Config } from '../settings.js';
-import { stepToBeginEmpty } from './inventory/joined-file.js';
-import { noStreams } from './inventory/prepare-to-serve.js';
-import { connectAsNode, examineCluster, type JoinParts } from './join.js';
-import { keepingPartitions, requirePartitions } from './partition-count.js';
+import type { Clock } from '../../base/clock.ts';
+import { silentLog, type Log } from '../../base/log.ts';
+import { NatsUnreachable } from '../../cluster/join.ts';
+import { explainDenial } from '../../cluster/nats/permissions.ts';
+import { NodeProblems } from '../../cluster/problems.ts';
+import type { Config } from '../settings.ts';
+import { stepToBeginEmpty } from './inventory/joined-file.ts';
+import { noStreams } from './inventory/prepare-to-serve.ts';
+import { connectAsNode, examineCluster, type JoinParts } from './join.ts';
+import { keepingPartitions, requirePartitions } from './partition-count.ts';
 
 interface JoinCheckParts {
   readonly config: Config;

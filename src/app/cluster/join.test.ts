@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { joinCluster } from './join.js';
-import { configFrom, type ConfigOverrides } from '../read-config.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { joinCluster } from './join.ts';
+import { configFrom, type ConfigOverrides } from '../read-config.ts';
 
 /** Nothing listens on this port. A bad file must be reported before any connection is tried. */
 const NOWHERE = 'nats://127.0.0.1:1';

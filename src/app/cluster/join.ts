@@ -1,43 +1,43 @@
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { ForwardedConnections } from '../../cluster/connections.js';
-import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.js';
-import { withFeatures } from '../../cluster/features.js';
-import type { HealthMonitor } from '../../cluster/health/monitor.js';
-import { openNatsBus } from '../../cluster/nats/bus.js';
-import { connectAgain } from '../../cluster/nats/connect-again.js';
-import { connectNats } from '../../cluster/nats/connection.js';
-import { openNatsCoordinator } from '../../cluster/nats/coordinator.js';
-import { OwnServer } from '../../cluster/nats/own-server.js';
-import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.js';
-import { connectSubjects } from '../../cluster/nats/bus-connection.js';
-import type { WitnessCandidate } from '../../cluster/nats/witness-streams.js';
-import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
-import { aboutBlocked } from '../../cluster/partitions/reports.js';
-import { NodeProblems } from '../../cluster/problems.js';
-import { BrokerError } from '../../core/errors.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { supports } from '../../journal/jetstream/compat/index.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { ForwardedConnections } from '../../cluster/connections.ts';
+import type { Bus, Coordinator, MemberAbout } from '../../cluster/contract.ts';
+import { withFeatures } from '../../cluster/features.ts';
+import type { HealthMonitor } from '../../cluster/health/monitor.ts';
+import { openNatsBus } from '../../cluster/nats/bus.ts';
+import { connectAgain } from '../../cluster/nats/connect-again.ts';
+import { connectNats } from '../../cluster/nats/connection.ts';
+import { openNatsCoordinator } from '../../cluster/nats/coordinator.ts';
+import { OwnServer } from '../../cluster/nats/own-server.ts';
+import { explainDenial, requirePermissions } from '../../cluster/nats/permissions.ts';
+import { connectSubjects } from '../../cluster/nats/bus-connection.ts';
+import type { WitnessCandidate } from '../../cluster/nats/witness-streams.ts';
+import { leadershipNameOf } from '../../cluster/partitions/leadership-name.ts';
+import { aboutBlocked } from '../../cluster/partitions/reports.ts';
+import { NodeProblems } from '../../cluster/problems.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { supports } from '../../journal/jetstream/compat/index.ts';
 import {
   journalNames,
   natsStreamNames,
   partitionCount,
   serverStateIn,
-} from '../../journal/jetstream/index.js';
-import { createHealthMonitor } from './health.js';
-import { keepingPartitions } from './partition-count.js';
-import { bucketName, planClusterStreams, type ClusterStreams } from './streams.js';
-import { JournalGuard } from './inventory/guard.js';
-import { Inventory, upTo } from './inventory/inventory.js';
-import { openRecords, type Records } from './inventory/records.js';
-import { recordInstallation, refuseOtherInstallation } from './installation.js';
-import { natsFiles, requireNatsFiles } from './nats-files.js';
-import { refuseOlderNodes } from './older-nodes.js';
-import { requireSafeNats } from './safe-nats.js';
-import type { Config } from '../settings.js';
-import { unlessClusterExists } from './new-cluster.js';
-import { declaredServices } from './declared-services.js';
+} from '../../journal/jetstream/index.ts';
+import { createHealthMonitor } from './health.ts';
+import { keepingPartitions } from './partition-count.ts';
+import { bucketName, planClusterStreams, type ClusterStreams } from './streams.ts';
+import { JournalGuard } from './inventory/guard.ts';
+import { Inventory, upTo } from './inventory/inventory.ts';
+import { openRecords, type Records } from './inventory/records.ts';
+import { recordInstallation, refuseOtherInstallation } from './installation.ts';
+import { natsFiles, requireNatsFiles } from './nats-files.ts';
+import { refuseOlderNodes } from './older-nodes.ts';
+import { requireSafeNats } from './safe-nats.ts';
+import type { Config } from '../settings.ts';
+import { unlessClusterExists } from './new-cluster.ts';
+import { declaredServices } from './declared-services.ts';
 
 /** Number of lease renewals per lease period. */
 const BEATS_PER_LEASE = 5;

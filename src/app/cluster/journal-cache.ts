@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import { CACHE_BYTES_MAX, JournalCache } from '../../journal/jetstream/index.js';
-import { withinMemory } from '../process/memory-limit.js';
+import type { Clock } from '../../base/clock.ts';
+import { CACHE_BYTES_MAX, JournalCache } from '../../journal/jetstream/index.ts';
+import { withinMemory } from '../process/memory-limit.ts';
 
 /** The part of a small container's memory that the cache may take. */
 const CACHE_PART = 1 / 8;

@@ -1,40 +1,40 @@
 import type { Socket } from 'node:net';
-import { deferred } from '../../base/deferred.js';
-import type { Member, MemberAbout } from '../../cluster/contract.js';
-import { leadershipNameOf } from '../../cluster/partitions/leadership-name.js';
-import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { JournalRequest } from '../../cluster/partitions/replica.js';
-import { controllerReportOf, type ControllerReport } from '../../cluster/partitions/reports.js';
-import type { Address } from '../../connectors/kit/connector.js';
-import { ForwardedSocket } from '../../transport/net/forwarded-socket.js';
-import { LEAVING, LeavingConnections } from '../../transport/net/leaving-connections.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
-import type { Journal } from '../../core/ports/journal.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { deferred } from '../../base/deferred.ts';
+import type { Member, MemberAbout } from '../../cluster/contract.ts';
+import { leadershipNameOf } from '../../cluster/partitions/leadership-name.ts';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import type { JournalRequest } from '../../cluster/partitions/replica.ts';
+import { controllerReportOf, type ControllerReport } from '../../cluster/partitions/reports.ts';
+import type { Address } from '../../connectors/kit/connector.ts';
+import { ForwardedSocket } from '../../transport/net/forwarded-socket.ts';
+import { LEAVING, LeavingConnections } from '../../transport/net/leaving-connections.ts';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import {
   openJetStreamJournal,
   type JetStreamJournalOptions,
   type JournalCache,
-} from '../../journal/jetstream/index.js';
-import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.js';
-import { type InstanceParts, started } from '../instance.js';
-import type { Stage } from '../serving/lifecycle.js';
-import type { Serving } from '../serving/serving.js';
-import { VERSION } from '../version.js';
-import { recordJoined, stepToBeginEmpty } from './inventory/joined-file.js';
-import { prepareToServe } from './inventory/prepare-to-serve.js';
-import { formatClusterId } from './inventory/findings.js';
-import { joinCluster, type Cluster } from './join.js';
-import { createJournalCache } from './journal-cache.js';
-import { requirePartitions } from './partition-count.js';
-import { natsFileExpiries } from './nats-files.js';
-import { nodeBusOf } from './node-bus.js';
-import type { SkippedDeclarations } from './skipped-declarations.js';
-import type { StandbyListeners } from './standby/listeners.js';
-import type { Admit } from './standby/options.js';
-import { waitToJoin } from './wait-to-join.js';
-import { noteInterrupted } from '../../transport/net/close-cause.js';
-import { holderOf } from '../../base/memory/holder.js';
+} from '../../journal/jetstream/index.ts';
+import type { ClusterSource, ClusterStatus } from '../../ops/cluster-status.ts';
+import { type InstanceParts, started } from '../instance.ts';
+import type { Stage } from '../serving/lifecycle.ts';
+import type { Serving } from '../serving/serving.ts';
+import { VERSION } from '../version.ts';
+import { recordJoined, stepToBeginEmpty } from './inventory/joined-file.ts';
+import { prepareToServe } from './inventory/prepare-to-serve.ts';
+import { formatClusterId } from './inventory/findings.ts';
+import { joinCluster, type Cluster } from './join.ts';
+import { createJournalCache } from './journal-cache.ts';
+import { requirePartitions } from './partition-count.ts';
+import { natsFileExpiries } from './nats-files.ts';
+import { nodeBusOf } from './node-bus.ts';
+import type { SkippedDeclarations } from './skipped-declarations.ts';
+import type { StandbyListeners } from './standby/listeners.ts';
+import type { Admit } from './standby/options.ts';
+import { waitToJoin } from './wait-to-join.ts';
+import { noteInterrupted } from '../../transport/net/close-cause.ts';
+import { holderOf } from '../../base/memory/holder.ts';
 
 /** A heartbeat must fit into 4 KiB, so it names only this many of the settings that need a restart. */
 const RESTART_KEYS_MAX = 10;
@@ -176,7 +176,7 @@ export class Membership {
   async prepareForwarding(): Promise<StandbyListeners> {
     const { config, serving, election, clock, log } = this.#parts;
     const { coordinator, connections } = this.cluster;
-    const { StandbyListeners } = await import('./standby/listeners.js');
+    const { StandbyListeners } = await import('./standby/listeners.ts');
     this.#standby ??= new StandbyListeners({
       config,
       tls: serving.security.tls,

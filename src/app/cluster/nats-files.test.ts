@@ -2,11 +2,11 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { authenticatorOf } from '../../cluster/nats/connection.js';
-import { natsFileExpiries, natsFiles } from './nats-files.js';
-import { createAuthority } from '../cli/security/certificates.js';
-import { configFrom } from '../read-config.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { authenticatorOf } from '../../cluster/nats/connection.ts';
+import { natsFileExpiries, natsFiles } from './nats-files.ts';
+import { createAuthority } from '../cli/security/certificates.ts';
+import { configFrom } from '../read-config.ts';
 
 const user = nkeys.createUser();
 const seed = Buffer.from(user.getSeed()).toString();

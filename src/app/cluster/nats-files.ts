@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { silentLog, type Log } from '../../base/log.js';
-import type { NatsFiles } from '../../cluster/nats/connection.js';
-import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
-import { FileError, readCredentialFile, readPemFile } from '../../input/files/read-file.js';
-import { BrokerError } from '../../core/errors.js';
-import { expiryTimes, type Expiries } from '../../ops/security/certificate-expiry.js';
-import type { Config } from '../settings.js';
-import { tlsFilesProblem } from '../../input/files/key-pair.js';
-import type { KeyPair } from '../../cluster/nats/tls.js';
+import { silentLog, type Log } from '../../base/log.ts';
+import type { NatsFiles } from '../../cluster/nats/connection.ts';
+import { decryptKey, passphraseAt } from '../../input/files/private-key.ts';
+import { FileError, readCredentialFile, readPemFile } from '../../input/files/read-file.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { expiryTimes, type Expiries } from '../../ops/security/certificate-expiry.ts';
+import type { Config } from '../settings.ts';
+import { tlsFilesProblem } from '../../input/files/key-pair.ts';
+import type { KeyPair } from '../../cluster/nats/tls.ts';
 
 type Read = (setting: string, path: string) => string;
 

@@ -1,10 +1,10 @@
 /** What `NATS_INITIAL_NODES` means for a cluster that is being created. It changes nothing in an existing one (docs/adr/0103). */
 import type { NatsConnection } from '@nats-io/transport-node';
-import { partitionsFor } from '../../cluster/partitions/counts.js';
-import { natsStreamNames, partitionCount } from '../../journal/jetstream/index.js';
-import type { Config } from '../settings.js';
-import { openRecords } from './inventory/records.js';
-import { bucketName } from './streams.js';
+import { partitionsFor } from '../../cluster/partitions/counts.ts';
+import { natsStreamNames, partitionCount } from '../../journal/jetstream/index.ts';
+import type { Config } from '../settings.ts';
+import { openRecords } from './inventory/records.ts';
+import { bucketName } from './streams.ts';
 
 export function plansForGrowth({ nats }: Config): boolean {
   return nats.initialNodes > 0 && nats.partitions > 1;

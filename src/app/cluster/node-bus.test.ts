@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { Bus, Coordinator, Member } from '../../cluster/contract.js';
-import { missingService } from '../../cluster/features.js';
-import { BrokerError } from '../../core/errors.js';
-import { nodeBusOf } from './node-bus.js';
+import type { Bus, Coordinator, Member } from '../../cluster/contract.ts';
+import { missingService } from '../../cluster/features.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { nodeBusOf } from './node-bus.ts';
 
 it.each([
   ['starting', '0.8.0', 'Node starting cannot answer news requests yet. Try again'],

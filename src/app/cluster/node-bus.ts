@@ -1,8 +1,8 @@
-import type { Bus, Coordinator } from '../../cluster/contract.js';
-import { announces, upgradeAdvice } from '../../cluster/features.js';
-import { BrokerError } from '../../core/errors.js';
-import type { NodeBus, ServiceName } from '../../core/ports/node-bus.js';
-import { PREVIOUS_RELEASE } from '../../core/ports/releases.js';
+import type { Bus, Coordinator } from '../../cluster/contract.ts';
+import { announces, upgradeAdvice } from '../../cluster/features.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { NodeBus, ServiceName } from '../../core/ports/node-bus.ts';
+import { PREVIOUS_RELEASE } from '../../core/ports/releases.ts';
 
 /** Carries the requests of the admin API's and the connectors' services over the cluster's bus. */
 export function nodeBusOf({ bus, coordinator }: { bus: Bus; coordinator: Coordinator }): NodeBus {

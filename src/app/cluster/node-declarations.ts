@@ -1,9 +1,9 @@
-import type { Coordinator } from '../../cluster/contract.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { Definitions } from '../../core/recovery/definitions.js';
-import type { InstanceParts, PassedCheck } from '../instance.js';
-import { hasDeclarations } from '../serving/connectors.js';
-import type { SkippedDeclarations } from './skipped-declarations.js';
+import type { Coordinator } from '../../cluster/contract.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { Definitions } from '../../core/recovery/definitions.ts';
+import type { InstanceParts, PassedCheck } from '../instance.ts';
+import { hasDeclarations } from '../serving/connectors.ts';
+import type { SkippedDeclarations } from './skipped-declarations.ts';
 
 /** A node's declarations from its start to its leadership. The code that checks them is loaded only if there are some. */
 export class NodeDeclarations {
@@ -21,7 +21,7 @@ export class NodeDeclarations {
   async check(coordinator: Coordinator, definitions: Definitions): Promise<void> {
     const { config } = this.#parts;
     if (this.#passed.fingerprint !== undefined || config.nats.gateway || !hasDeclarations(config)) return;
-    const { checkDeclarations } = await import('./declaration-check.js');
+    const { checkDeclarations } = await import('./declaration-check.ts');
     this.#passed.fingerprint = await checkDeclarations(this.#parts, coordinator, definitions);
   }
 
@@ -30,7 +30,7 @@ export class NodeDeclarations {
     const { fingerprint } = this.#passed;
     this.skipped.startRetries();
     if (fingerprint === undefined) return;
-    const { recordApplied } = await import('./declaration-check.js');
+    const { recordApplied } = await import('./declaration-check.ts');
     await recordApplied(broker, fingerprint).catch((error: unknown) =>
       this.#parts.log.warn('Failed to record which configuration the cluster has applied', { error }),
     );

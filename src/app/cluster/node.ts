@@ -1,15 +1,15 @@
-import { ClusterNode } from '../../cluster/node.js';
-import type { Serving } from '../serving/serving.js';
-import { DEFAULT_CORE_LIMITS } from '../../core/core-context.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { CONTROLLER_PREFIXES } from '../serving/connectors.js';
-import { indexLimits } from '../core-limits.js';
-import type { InstanceParts } from '../instance.js';
-import { clusterLimits } from './cluster-limits.js';
-import { rememberFormat } from './finalize.js';
-import type { Membership } from './membership.js';
-import { plansForGrowth } from './new-cluster.js';
-import { MessageClock } from '../../cluster/clocks/message-clock.js';
+import { ClusterNode } from '../../cluster/node.ts';
+import type { Serving } from '../serving/serving.ts';
+import { DEFAULT_CORE_LIMITS } from '../../core/core-context.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { CONTROLLER_PREFIXES } from '../serving/connectors.ts';
+import { indexLimits } from '../core-limits.ts';
+import type { InstanceParts } from '../instance.ts';
+import { clusterLimits } from './cluster-limits.ts';
+import { rememberFormat } from './finalize.ts';
+import type { Membership } from './membership.ts';
+import { plansForGrowth } from './new-cluster.ts';
+import { MessageClock } from '../../cluster/clocks/message-clock.ts';
 
 /**
  * Sizes for every partition except the controller's. One node may lead all of them, and after a crash another node replays several at

@@ -1,10 +1,10 @@
 // A node runs only beside the previous release, and only once that release's upgrade was finalized. See docs/adr/0087.
-import type { Clock } from '../../base/clock.js';
-import { describeNode, isOlder, isUnsupported } from '../../cluster/features.js';
-import { pause } from '../../cluster/held-calls.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Config } from '../settings.js';
-import type { Records, StoredMember } from './inventory/records.js';
+import type { Clock } from '../../base/clock.ts';
+import { describeNode, isOlder, isUnsupported } from '../../cluster/features.ts';
+import { pause } from '../../cluster/held-calls.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Config } from '../settings.ts';
+import type { Records, StoredMember } from './inventory/records.ts';
 
 /** Rejects with `precondition` if a node is running beside which this one cannot. It only reads. */
 export async function refuseOlderNodes(records: Records, { nats }: Config, clock: Clock): Promise<void> {

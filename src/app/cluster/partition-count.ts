@@ -1,6 +1,6 @@
 // What `NATS_PARTITIONS` means for a cluster that exists.
-import { BrokerError } from '../../core/errors.js';
-import type { Config } from '../settings.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { Config } from '../settings.ts';
 
 /**
  * A cluster keeps the partitions that it has, so the files that deploy a new cluster also fit an older one with more. A node with one

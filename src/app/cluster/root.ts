@@ -1,55 +1,55 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { definitionsInCatalog } from '../../cluster/catalog/definitions.js';
-import { partitionCountIn } from '../../cluster/catalog/records.js';
-import type { MemberAbout } from '../../cluster/contract.js';
-import { closedOrCutOff } from '../../cluster/cut-off.js';
-import { requireOnAllNodes } from '../../cluster/features.js';
-import { pause } from '../../cluster/held-calls.js';
-import { aboutEndpoints } from '../../cluster/layout.js';
-import type { ClusterNode } from '../../cluster/node.js';
-import { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { Opened } from '../../cluster/partitions/replica.js';
-import type { Address, Connector } from '../../connectors/kit/connector.js';
-import { openBroker } from '../../core/broker.js';
-import { BrokerError } from '../../core/errors.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { Definitions } from '../../core/recovery/definitions.js';
-import type { Phase } from '../../ops/health.js';
-import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { definitionsInCatalog } from '../../cluster/catalog/definitions.ts';
+import { partitionCountIn } from '../../cluster/catalog/records.ts';
+import type { MemberAbout } from '../../cluster/contract.ts';
+import { closedOrCutOff } from '../../cluster/cut-off.ts';
+import { requireOnAllNodes } from '../../cluster/features.ts';
+import { pause } from '../../cluster/held-calls.ts';
+import { aboutEndpoints } from '../../cluster/layout.ts';
+import type { ClusterNode } from '../../cluster/node.ts';
+import { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import type { Opened } from '../../cluster/partitions/replica.ts';
+import type { Address, Connector } from '../../connectors/kit/connector.ts';
+import { openBroker } from '../../core/broker.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { Definitions } from '../../core/recovery/definitions.ts';
+import type { Phase } from '../../ops/health.ts';
+import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.ts';
 import {
   started,
   TakeOverFailed,
   type Instance,
   type InstanceParts,
   type RunningBroker,
-} from '../instance.js';
-import { Lifecycle, type Stage } from '../serving/lifecycle.js';
-import { advertisedEndpoints } from '../serving/listeners.js';
+} from '../instance.ts';
+import { Lifecycle, type Stage } from '../serving/lifecycle.ts';
+import { advertisedEndpoints } from '../serving/listeners.ts';
 import {
   publicPlacement,
   withReleasedNames,
   type PublicBroker,
   type PublicPlacement,
-} from '../released-names.js';
-import { Serving } from '../serving/serving.js';
-import type { Config } from '../settings.js';
-import { leaderSources, nodeSources } from './api-sources.js';
-import { clusterLimits } from './cluster-limits.js';
-import { clusterNodes } from './cluster-nodes.js';
+} from '../released-names.ts';
+import { Serving } from '../serving/serving.ts';
+import type { Config } from '../settings.ts';
+import { leaderSources, nodeSources } from './api-sources.ts';
+import { clusterLimits } from './cluster-limits.ts';
+import { clusterNodes } from './cluster-nodes.ts';
 import {
   answerWaitingClients,
   awaitConnectors,
   clientGraceMsMax,
   handOverController,
   type Departure,
-} from './departure.js';
-import { withInterimProbes } from './interim-probes.js';
-import { Membership } from './membership.js';
-import { NodeDeclarations } from './node-declarations.js';
-import { requirePartitions } from './partition-count.js';
-import { SelfChecks } from './self-checks.js';
-import { SkippedDeclarations } from './skipped-declarations.js';
+} from './departure.ts';
+import { withInterimProbes } from './interim-probes.ts';
+import { Membership } from './membership.ts';
+import { NodeDeclarations } from './node-declarations.ts';
+import { requirePartitions } from './partition-count.ts';
+import { SelfChecks } from './self-checks.ts';
+import { SkippedDeclarations } from './skipped-declarations.ts';
 
 /** How often a starting node checks whether it can go on. */
 const POLL_MS = 20;
@@ -292,7 +292,7 @@ export class ClusterRoot implements Instance, RunningBroker {
       start: async () => {
         const node =
           config.nats.partitions > 1
-            ? (await import('./node.js')).createNode(
+            ? (await import('./node.ts')).createNode(
                 this.#parts,
                 membership,
                 this.#serving,

@@ -1,10 +1,10 @@
 // Refuses a NATS that would lose confirmed messages. A process checks this once, before it first writes.
 import type { NatsConnection } from '@nats-io/transport-node';
-import { readServers } from '../../cluster/health/servers.js';
-import { BrokerError } from '../../core/errors.js';
-import { supports } from '../../journal/jetstream/compat/index.js';
-import type { Config } from '../settings.js';
-import { monitorUrlsOf } from './health.js';
+import { readServers } from '../../cluster/health/servers.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { supports } from '../../journal/jetstream/compat/index.ts';
+import type { Config } from '../settings.ts';
+import { monitorUrlsOf } from './health.ts';
 
 /** Rejects with `precondition` if a server is known to be too old, or not to sync. A server that cannot be seen passes. */
 export async function requireSafeNats(nc: NatsConnection, config: Config): Promise<void> {

@@ -1,15 +1,15 @@
-import { SystemClock, type Clock, type Timer } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { ClockGuard } from '../../cluster/clocks/clock-guard.js';
-import { MessageClock } from '../../cluster/clocks/message-clock.js';
-import type { MemberAbout } from '../../cluster/contract.js';
-import { watchForCutOff } from '../../cluster/cut-off.js';
-import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { InstanceParts } from '../instance.js';
-import type { Stage } from '../serving/lifecycle.js';
-import type { Serving } from '../serving/serving.js';
-import { withInterimProbes } from './interim-probes.js';
-import type { Membership } from './membership.js';
+import { SystemClock, type Clock, type Timer } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { ClockGuard } from '../../cluster/clocks/clock-guard.ts';
+import { MessageClock } from '../../cluster/clocks/message-clock.ts';
+import type { MemberAbout } from '../../cluster/contract.ts';
+import { watchForCutOff } from '../../cluster/cut-off.ts';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import type { InstanceParts } from '../instance.ts';
+import type { Stage } from '../serving/lifecycle.ts';
+import type { Serving } from '../serving/serving.ts';
+import { withInterimProbes } from './interim-probes.ts';
+import type { Membership } from './membership.ts';
 
 /** Watches whether this node is fit to serve: it must reach NATS, and its clock must agree with the others'. */
 export class SelfChecks {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { LISTED_MAX, RETRY_MS, SkippedDeclarations } from './skipped-declarations.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { LISTED_MAX, RETRY_MS, SkippedDeclarations } from './skipped-declarations.ts';
 
 function leader() {
   const state = { leads: true, logged: 0 };

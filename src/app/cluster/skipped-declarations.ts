@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Member, MemberAbout } from '../../cluster/contract.js';
-import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.js';
-import { describeError } from '../../core/errors.js';
-import type { ClusterStatus } from '../../ops/cluster-status.js';
-import { withoutPasswords } from '../../ops/config/setting.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Member, MemberAbout } from '../../cluster/contract.ts';
+import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.ts';
+import { describeError } from '../../core/errors.ts';
+import type { ClusterStatus } from '../../ops/cluster-status.ts';
+import { withoutPasswords } from '../../ops/config/setting.ts';
 
 /** The pause before the skipped declarations are tried again. It doubles each time. */
 export const RETRY_MS = { first: 1_000, max: 30_000 } as const;

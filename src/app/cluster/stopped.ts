@@ -1,18 +1,18 @@
-import type { AcquiredLeadership } from '../../cluster/contract.js';
-import { DataMissing } from '../../cluster/join.js';
-import { acquireAll } from '../../cluster/transfer/acquire-all.js';
-import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.js';
-import { BrokerError } from '../../core/errors.js';
-import { mustBeEmpty, type PortableStats } from '../../core/recovery/portable.js';
-import type { Journal } from '../../core/ports/journal.js';
-import { openJetStreamJournal } from '../../journal/jetstream/index.js';
-import { problemOf } from './inventory/findings.js';
-import { joinAsTool } from './join-as-tool.js';
-import { createJournalCache } from './journal-cache.js';
-import type { StoppedStoreParts } from '../store/stopped-store.js';
-import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.js';
-import { restoreRouting, targetsBy } from '../store/stored-channels.js';
-import { asNewCluster, plansForGrowth } from './new-cluster.js';
+import type { AcquiredLeadership } from '../../cluster/contract.ts';
+import { DataMissing } from '../../cluster/join.ts';
+import { acquireAll } from '../../cluster/transfer/acquire-all.ts';
+import { exportCluster, importCluster, type StoppedCluster } from '../../cluster/transfer/index.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { mustBeEmpty, type PortableStats } from '../../core/recovery/portable.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import { openJetStreamJournal } from '../../journal/jetstream/index.ts';
+import { problemOf } from './inventory/findings.ts';
+import { joinAsTool } from './join-as-tool.ts';
+import { createJournalCache } from './journal-cache.ts';
+import type { StoppedStoreParts } from '../store/stopped-store.ts';
+import { readStoreFile, readStoreFileStateFirst, writeStoreFile } from '../store/store-file.ts';
+import { restoreRouting, targetsBy } from '../store/stored-channels.ts';
+import { asNewCluster, plansForGrowth } from './new-cluster.ts';
 
 /** Exports all existing partitions into one file, however many the configuration names. */
 export function exportFromNats(parts: StoppedStoreParts, file: string): Promise<PortableStats> {

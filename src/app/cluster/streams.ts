@@ -1,18 +1,18 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { planStreams } from '../../cluster/nats/account-limits.js';
-import { explainDenial } from '../../cluster/nats/permissions.js';
-import type { NodeProblems } from '../../cluster/problems.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { planStreams } from '../../cluster/nats/account-limits.ts';
+import { explainDenial } from '../../cluster/nats/permissions.ts';
+import type { NodeProblems } from '../../cluster/problems.ts';
 import {
   journalNames,
   natsStreamNames,
   openNatsStream,
   partitionCount,
   type JetStreamJournalOptions,
-} from '../../journal/jetstream/index.js';
-import type { Config } from '../settings.js';
+} from '../../journal/jetstream/index.ts';
+import type { Config } from '../settings.ts';
 
 const ACCOUNT_INFO_TIMEOUT_MS = 4_000;
 /** Partitions whose streams are created together. Each new stream waits for an election. */

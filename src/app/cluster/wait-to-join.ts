@@ -1,12 +1,12 @@
-import { within } from '../../base/within.js';
-import { DataMissing, joinWithRetries, NatsUnreachable } from '../../cluster/join.js';
-import type { ControllerElection } from '../../cluster/partitions/controller-election.js';
-import type { ApiListener } from '../../transport/api/listener.js';
-import { BrokerError } from '../../core/errors.js';
-import type { InstanceParts } from '../instance.js';
-import type { Serving } from '../serving/serving.js';
-import { startProbes } from './interim-probes.js';
-import type { Cluster } from './join.js';
+import { within } from '../../base/within.ts';
+import { DataMissing, joinWithRetries, NatsUnreachable } from '../../cluster/join.ts';
+import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
+import type { ApiListener } from '../../transport/api/listener.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { InstanceParts } from '../instance.ts';
+import type { Serving } from '../serving/serving.ts';
+import { startProbes } from './interim-probes.ts';
+import type { Cluster } from './join.ts';
 
 /** How long a stop waits for an attempt that is under way. */
 const LEAVE_MS = 200;

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import type { Environment } from '../../input/files/variables.js';
-import type { RunningBroker } from '../instance.js';
-import { enabledConnectors } from '../serving/connectors.js';
-import { configuredListeners } from '../serving/listeners.js';
-import type { Config } from '../settings.js';
-import { VERSION } from '../version.js';
-import { clientSetup } from './client-setup.js';
-import { problemOf } from './script-problem.js';
+import type { Environment } from '../../input/files/variables.ts';
+import type { RunningBroker } from '../instance.ts';
+import { enabledConnectors } from '../serving/connectors.ts';
+import { configuredListeners } from '../serving/listeners.ts';
+import type { Config } from '../settings.ts';
+import { VERSION } from '../version.ts';
+import { clientSetup } from './client-setup.ts';
+import { problemOf } from './script-problem.ts';
 
 /** What `polymq dev` prints when it is ready. Tools that wait for LocalStack look for the last line. */
 export function banner(

@@ -1,8 +1,8 @@
-import type { ClientSetup } from '../../connectors/kit/descriptor.js';
-import type { Environment } from '../../input/files/variables.js';
-import { hasTls } from '../../ops/security/tls-settings.js';
-import type { RunningBroker } from '../instance.js';
-import { enabledConnectors, listenersOf } from '../serving/connectors.js';
+import type { ClientSetup } from '../../connectors/kit/descriptor.ts';
+import type { Environment } from '../../input/files/variables.ts';
+import { hasTls } from '../../ops/security/tls-settings.ts';
+import type { RunningBroker } from '../instance.ts';
+import { enabledConnectors, listenersOf } from '../serving/connectors.ts';
 
 /** A listener on all addresses is reached from its own machine by this name. */
 const ALL_ADDRESSES: readonly string[] = ['0.0.0.0', '::'];

@@ -1,18 +1,18 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, delimiter, join, resolve, dirname } from 'node:path';
-import type { Environment } from '../../input/files/variables.js';
-import type { InitProgress, InitScript } from '../../connectors/kit/lifetime.js';
-import type { InitScriptsConfig } from '../../ops/config/init-scripts.js';
-import type { RunningBroker } from '../instance.js';
-import { clientSetup } from './client-setup.js';
-import { problemOf } from './script-problem.js';
-import { isInstalled, scriptCommand } from './script-command.js';
+import type { Environment } from '../../input/files/variables.ts';
+import type { InitProgress, InitScript } from '../../connectors/kit/lifetime.ts';
+import type { InitScriptsConfig } from '../../ops/config/init-scripts.ts';
+import type { RunningBroker } from '../instance.ts';
+import { clientSetup } from './client-setup.ts';
+import { problemOf } from './script-problem.ts';
+import { isInstalled, scriptCommand } from './script-command.ts';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
 
 /** A longer line of a script's output is logged in pieces. */
 const LINE_CHARS_MAX = 16_384;

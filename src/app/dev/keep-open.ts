@@ -1,4 +1,4 @@
-import type { Environment } from '../../input/files/variables.js';
+import type { Environment } from '../../input/files/variables.ts';
 
 const VARIABLE = 'POLYMQ_KEEP_OPEN_SECONDS';
 /** A variable that was forgotten in CI must not hold a job for longer. */

@@ -1,10 +1,10 @@
-import type { Environment } from '../../input/files/variables.js';
-import type { Source } from '../../ops/config/source.js';
-import type { RunningBroker } from '../instance.js';
-import { givenValue } from '../profile.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
-import { SETTINGS } from '../settings.js';
-import { clientSetup, listenerUrls } from './client-setup.js';
+import type { Environment } from '../../input/files/variables.ts';
+import type { Source } from '../../ops/config/source.ts';
+import type { RunningBroker } from '../instance.ts';
+import { givenValue } from '../profile.ts';
+import { DESCRIPTORS } from '../serving/connectors.ts';
+import { SETTINGS } from '../settings.ts';
+import { clientSetup, listenerUrls } from './client-setup.ts';
 
 /** Long enough to say goodbye to connected clients, which some of them need in order not to throw. */
 const STOP_GRACE_MS = 1_000;

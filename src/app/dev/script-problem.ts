@@ -1,4 +1,4 @@
-import type { InitScript } from '../../connectors/kit/lifetime.js';
+import type { InitScript } from '../../connectors/kit/lifetime.ts';
 
 /** What went wrong in an init script. A script without `set -e` can succeed although one of its commands was refused. */
 export function problemOf({ name, failure, refusal, suspicion }: InitScript): string | undefined {

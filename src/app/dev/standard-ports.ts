@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
-import type { ListenerDescription } from '../../connectors/kit/descriptor.js';
-import { configuredListeners } from '../serving/listeners.js';
-import type { Config } from '../settings.js';
-import type { SingleNodeRoot } from '../single-node-root.js';
+import type { ListenerDescription } from '../../connectors/kit/descriptor.ts';
+import { configuredListeners } from '../serving/listeners.ts';
+import type { Config } from '../settings.ts';
+import type { SingleNodeRoot } from '../single-node-root.ts';
 
 const PROBE_MS_MAX = 2_000;
 

@@ -1,9 +1,9 @@
-import { otherFormatOf } from '../../input/files/other-formats.js';
-import { ContentError } from '../../input/files/problem.js';
-import type { ForeignFile, ImportedFile, ImportOptions } from '../../connectors/kit/importer.js';
-import type { ChartValues } from './chart-values.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
-import { about, inputsOf, KNOWN_FORMATS, type Input } from './inputs.js';
+import { otherFormatOf } from '../../input/files/other-formats.ts';
+import { ContentError } from '../../input/files/problem.ts';
+import type { ForeignFile, ImportedFile, ImportOptions } from '../../connectors/kit/importer.ts';
+import type { ChartValues } from './chart-values.ts';
+import { DESCRIPTORS } from '../serving/connectors.ts';
+import { about, inputsOf, KNOWN_FORMATS, type Input } from './inputs.ts';
 
 /** A note of a Terraform import that begins with its own file and line. */
 const PLACED = /^.*?\.(tf|tofu|tfvars|json)(:\d+)?: /i;
@@ -49,12 +49,12 @@ async function convert(
   together: readonly ForeignFile[],
 ): Promise<Imported> {
   if (!('file' in input)) {
-    const { importConfiguration, importShown } = await import('./terraform/index.js');
+    const { importConfiguration, importShown } = await import('./terraform/index.ts');
     return 'shown' in input ? importShown(input.shown, options) : importConfiguration(input, options);
   }
   const { file } = input;
   // GoAws's file is any table of tables with capital letters, so it must not be asked first.
-  const { importKubemqFile } = await import('../kubemq/import/index.js');
+  const { importKubemqFile } = await import('../kubemq/import/index.ts');
   const early = /^Connectors:/m.test(file.text) ? importKubemqFile(file) : undefined;
   if (early !== undefined) return early;
   for (const descriptor of DESCRIPTORS) {

@@ -1,16 +1,16 @@
-import { textOfPath } from '../../input/files/problem.js';
-import { hasSkipped, missingParametersNote } from '../../connectors/kit/import-notes.js';
-import type { ImportOptions } from '../../connectors/kit/importer.js';
-import { selectPoints } from '../../core/strict/selection.js';
-import { ConfigError } from '../../ops/config/load.js';
-import { readValue } from '../../ops/config/read-value.js';
-import { withoutPasswords } from '../../ops/config/setting.js';
-import type { Source } from '../../ops/config/source.js';
-import type { ChartValues } from './chart-values.js';
-import { SETTINGS } from '../settings.js';
-import { convertPaths } from './convert.js';
-import { mergeSetting } from './merge.js';
-import { IMPORT_POINTS } from './strict-points.js';
+import { textOfPath } from '../../input/files/problem.ts';
+import { hasSkipped, missingParametersNote } from '../../connectors/kit/import-notes.ts';
+import type { ImportOptions } from '../../connectors/kit/importer.ts';
+import { selectPoints } from '../../core/strict/selection.ts';
+import { ConfigError } from '../../ops/config/load.ts';
+import { readValue } from '../../ops/config/read-value.ts';
+import { withoutPasswords } from '../../ops/config/setting.ts';
+import type { Source } from '../../ops/config/source.ts';
+import type { ChartValues } from './chart-values.ts';
+import { SETTINGS } from '../settings.ts';
+import { convertPaths } from './convert.ts';
+import { mergeSetting } from './merge.ts';
+import { IMPORT_POINTS } from './strict-points.ts';
 
 export interface ImportRequest extends ImportOptions {
   /** Files and folders. */

@@ -1,14 +1,14 @@
 import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readForeignFile } from '../../connectors/kit/foreign-file.js';
-import { parseJson } from '../../input/files/json.js';
-import { ContentError } from '../../input/files/problem.js';
-import { FileError, readTextFile } from '../../input/files/read-file.js';
-import type { ForeignFile } from '../../connectors/kit/importer.js';
-import { isTable, type Table } from '../../input/schemas/read.js';
-import { ConfigError } from '../../ops/config/load.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
-import { CONFIGURATION_FILE, filesOf, rootModulesBelow, VARIABLES_FILE } from './terraform/file-names.js';
+import { readForeignFile } from '../../connectors/kit/foreign-file.ts';
+import { parseJson } from '../../input/files/json.ts';
+import { ContentError } from '../../input/files/problem.ts';
+import { FileError, readTextFile } from '../../input/files/read-file.ts';
+import type { ForeignFile } from '../../connectors/kit/importer.ts';
+import { isTable, type Table } from '../../input/schemas/read.ts';
+import { ConfigError } from '../../ops/config/load.ts';
+import { DESCRIPTORS } from '../serving/connectors.ts';
+import { CONFIGURATION_FILE, filesOf, rootModulesBelow, VARIABLES_FILE } from './terraform/file-names.ts';
 
 /** The files that can be converted, as part of a sentence. */
 export const KNOWN_FORMATS = [

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { stringifyExactJson, withLongIntegers } from '../../base/exact-json.js';
-import { isTable, type Table } from '../../input/schemas/read.js';
-import { readValue } from '../../ops/config/read-value.js';
-import type { Setting } from '../../ops/config/setting.js';
-import { DESCRIPTORS } from '../serving/connectors.js';
+import { stringifyExactJson, withLongIntegers } from '../../base/exact-json.ts';
+import { isTable, type Table } from '../../input/schemas/read.ts';
+import { readValue } from '../../ops/config/read-value.ts';
+import type { Setting } from '../../ops/config/setting.ts';
+import { DESCRIPTORS } from '../serving/connectors.ts';
 
 /** The fields that tell which resource an entry of a list declares: those of the first group whose first field it has. */
 const IDENTITIES = [

@@ -1,6 +1,6 @@
 // The two settings without which KubeMQ's MQTT and AMQP 1.0 clients are served, but miss their channels.
-import type { Environment } from '../../input/files/variables.js';
-import { isServiceLink, valuesSource, type Source } from '../../ops/config/source.js';
+import type { Environment } from '../../input/files/variables.ts';
+import { isServiceLink, valuesSource, type Source } from '../../ops/config/source.ts';
 
 /** Names that a user of Polymq's manual has no reason to set, unless the addresses are to be KubeMQ's. */
 const KUBEMQ_NAME =

@@ -1,17 +1,17 @@
-import { ContentError } from '../../input/files/problem.js';
-import type { Environment } from '../../input/files/variables.js';
-import { readValue } from '../../ops/config/read-value.js';
+import { ContentError } from '../../input/files/problem.ts';
+import type { Environment } from '../../input/files/variables.ts';
+import { readValue } from '../../ops/config/read-value.ts';
 import {
   chooseValue,
   describeDisagreement,
   disagree,
   type NamedValue,
-} from '../../ops/config/rival-names.js';
-import type { Setting } from '../../ops/config/setting.js';
-import { isServiceLink, namedValue, type Source } from '../../ops/config/source.js';
-import { SETTINGS, type Config } from '../settings.js';
-import type { Alias, Row } from './rows.js';
-import { KUBEMQ_VARIABLES } from './variables.js';
+} from '../../ops/config/rival-names.ts';
+import type { Setting } from '../../ops/config/setting.ts';
+import { isServiceLink, namedValue, type Source } from '../../ops/config/source.ts';
+import { SETTINGS, type Config } from '../settings.ts';
+import type { Alias, Row } from './rows.ts';
+import { KUBEMQ_VARIABLES } from './variables.ts';
 
 const ROWS = Object.values(KUBEMQ_VARIABLES).flat();
 const ALIASES = ROWS.filter((row) => row.kind === 'alias');

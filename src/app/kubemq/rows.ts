@@ -1,5 +1,5 @@
-import type { Environment } from '../../input/files/variables.js';
-import type { Config } from '../settings.js';
+import type { Environment } from '../../input/files/variables.ts';
+import type { Config } from '../settings.ts';
 
 /** Variables that Polymq reads as they are. */
 interface Same {

@@ -1,11 +1,11 @@
 // The forms in which KubeMQ and its operator write values.
 import { resolve } from 'node:path';
-import { tryJson } from '../../input/files/json.js';
-import { ContentError } from '../../input/files/problem.js';
-import { FileError, readTextFile } from '../../input/files/read-file.js';
-import { asBoolean, asNumber } from '../../input/files/scalars.js';
-import type { Environment } from '../../input/files/variables.js';
-import { isTable } from '../../input/schemas/read.js';
+import { tryJson } from '../../input/files/json.ts';
+import { ContentError } from '../../input/files/problem.ts';
+import { FileError, readTextFile } from '../../input/files/read-file.ts';
+import { asBoolean, asNumber } from '../../input/files/scalars.ts';
+import type { Environment } from '../../input/files/variables.ts';
+import { isTable } from '../../input/schemas/read.ts';
 
 const LOG_LEVELS: ReadonlyMap<string, string> = new Map([
   ['trace', 'debug'],

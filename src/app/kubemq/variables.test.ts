@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { KUBEMQ_PAGE_FILE, kubemqPage } from '../../../scripts/kubemq-page.js';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { configFrom, readConfig, unknownVariables, type ConfigInput } from '../read-config.js';
-import { SETTINGS } from '../settings.js';
-import { KUBEMQ_VARIABLES } from './variables.js';
-import { volumeWarnings } from './volume.js';
+import { KUBEMQ_PAGE_FILE, kubemqPage } from '../../../scripts/kubemq-page.ts';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { configFrom, readConfig, unknownVariables, type ConfigInput } from '../read-config.ts';
+import { SETTINGS } from '../settings.ts';
+import { KUBEMQ_VARIABLES } from './variables.ts';
+import { volumeWarnings } from './volume.ts';
 
 type Variables = Record<string, string>;
 

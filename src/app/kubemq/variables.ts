@@ -1,8 +1,8 @@
 // Every environment variable of KubeMQ's server. `npm run generate -- settings` writes docs/migrate/kubemq-variables.md from this table.
-import { asBoolean } from '../../input/files/scalars.js';
-import { isLoopbackHost } from '../../transport/net/loopback.js';
-import type { Config } from '../settings.js';
-import { alias, renamed, same, unsupported, type Guard, type Row } from './rows.js';
+import { asBoolean } from '../../input/files/scalars.ts';
+import { isLoopbackHost } from '../../transport/net/loopback.ts';
+import type { Config } from '../settings.ts';
+import { alias, renamed, same, unsupported, type Guard, type Row } from './rows.ts';
 import {
   convertAwsCredentials,
   convertEngine,
@@ -15,7 +15,7 @@ import {
   minutesToMs,
   oidcField,
   zeroAs,
-} from './values.js';
+} from './values.ts';
 
 const isOff = (text: string): boolean => asBoolean(text) === false;
 const isOn = (text: string): boolean => asBoolean(text) === true;

@@ -1,7 +1,7 @@
 // KubeMQ's containers have their volume at another path than Polymq's image.
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Config } from '../settings.js';
+import type { Config } from '../settings.ts';
 
 const KUBEMQ_FOLDERS = ['/store', '/kubemq/store'];
 /** Docker, Podman and containerd name the volume for an image's `VOLUME` by a random number, and a new container gets a new one. */

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { collectNearLimit } from './memory-guard.js';
+import { ManualClock } from '../../base/clock.ts';
+import { collectNearLimit } from './memory-guard.ts';
 
 const MIB = 2 ** 20;
 

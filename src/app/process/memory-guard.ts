@@ -1,7 +1,7 @@
-import { memoryUsage } from '../../base/memory/usage.js';
-import type { Clock } from '../../base/clock.js';
-import { memoryLimitBytes } from './memory-limit.js';
-import { thisProcess, type ProcessMemory } from './memory-release.js';
+import { memoryUsage } from '../../base/memory/usage.ts';
+import type { Clock } from '../../base/clock.ts';
+import { memoryLimitBytes } from './memory-limit.ts';
+import { thisProcess, type ProcessMemory } from './memory-release.ts';
 
 /** Above this part of the process's limit, garbage may take only `GARBAGE_PART` of it. */
 const NEAR_PART = 3 / 4;

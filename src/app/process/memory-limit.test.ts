@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
-import { readCgroupLimit } from '../../base/memory/cgroup.js';
-import { configFrom, readConfig } from '../read-config.js';
+import { readCgroupLimit } from '../../base/memory/cgroup.ts';
+import { configFrom, readConfig } from '../read-config.ts';
 
 const MIB = 1 << 20;
 

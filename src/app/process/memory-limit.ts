@@ -1,4 +1,4 @@
-import { memoryLimitBytes } from '../../base/memory/process-limit.js';
+import { memoryLimitBytes } from '../../base/memory/process-limit.ts';
 
 export { memoryLimitBytes };
 

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { releaseMemoryAfterBursts } from './memory-release.js';
+import { ManualClock } from '../../base/clock.ts';
+import { releaseMemoryAfterBursts } from './memory-release.ts';
 
 const MIB = 1 << 20;
 
@@ -86,7 +86,7 @@ describe('releasing memory', () => {
       const gapBytes = () => process.memoryUsage().heapTotal - process.memoryUsage().heapUsed;
       for (let i = 0; i < 1000 && gapBytes() > ${12 * MIB}; i++) await sleep(10);
       console.log(gapBytes(), objects.length);`;
-    const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
+    const args = ['--input-type=module', '--eval', script];
     const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
     expect(stderr).not.toContain('flag');
     expect(Number.parseInt(stdout, 10), stderr).toBeLessThanOrEqual(12 * MIB);
@@ -102,7 +102,7 @@ describe('releasing memory', () => {
       for (let i = 0; i < 3; i++) memory.collectGarbage();
       memory.trim();
       console.log(peak - memory.residentBytes(), buffers.length);`;
-    const args = ['--import', 'tsx', '--input-type=module', '--eval', script];
+    const args = ['--input-type=module', '--eval', script];
     const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
     expect(stdout, stderr).toMatch(/ 8\n$/);
     // Other systems decide for themselves when free pages stop counting as resident.

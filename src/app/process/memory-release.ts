@@ -2,8 +2,8 @@ import { createRequire } from 'node:module';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { residentBytes } from '../../base/memory/usage.js';
-import type { Clock } from '../../base/clock.js';
+import { residentBytes } from '../../base/memory/usage.ts';
+import type { Clock } from '../../base/clock.ts';
 
 const CHECK_MS = 5_000;
 /** The load has dropped when the event loop is less than half as busy as at its peak. */

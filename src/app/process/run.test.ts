@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { TakeOverFailed } from '../instance.js';
-import { runUntilStopped, StartFailed } from './run.js';
-import type { Instance, RunningBroker } from '../start.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { TakeOverFailed } from '../instance.ts';
+import { runUntilStopped, StartFailed } from './run.ts';
+import type { Instance, RunningBroker } from '../start.ts';
 
 interface Made {
   readonly isPatient: boolean;

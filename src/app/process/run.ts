@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { TakeOverFailed, type Instance, type RunningBroker } from '../instance.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { TakeOverFailed, type Instance, type RunningBroker } from '../instance.ts';
 
 /** Pause before a node that failed to take over as leader starts again. */
 const AGAIN_MS = 500;

@@ -19,7 +19,7 @@ function growthAfter(collections: readonly ('minor' | 'major')[], heapMiB = 16):
       else gc({ type });
       for (let turn = 0; turn < 5; turn++) await nextTurn();
     }`;
-  const flags = ['--expose-gc', '--no-incremental-marking', '--import', 'tsx', '--input-type=module'];
+  const flags = ['--expose-gc', '--no-incremental-marking', '--input-type=module'];
   const output = execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8' });
   return (output.match(/(?<=heap-growing-percent=)\d+/g) ?? []).map(Number);
 }
@@ -51,7 +51,7 @@ function youngMiBUnderLoad(nodeOptions: string): number {
     }
     const young = v8.getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
     console.log((young.space_used_size + young.space_available_size) / 2 ** 20);`;
-  const flags = ['--max-semi-space-size=64', '--import', 'tsx', '--input-type=module'];
+  const flags = ['--max-semi-space-size=64', '--input-type=module'];
   const env = { ...process.env, NODE_OPTIONS: '' };
   return Number(execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8', env }));
 }

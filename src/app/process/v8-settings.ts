@@ -1,6 +1,6 @@
 import { constants, performance, PerformanceObserver, type PerformanceEntry } from 'node:perf_hooks';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { withinMemory } from './memory-limit.js';
+import { withinMemory } from './memory-limit.ts';
 
 /* The V8 flags of the `polymq` command. ADR-0033 has the measured gain of each. Import this file before anything large. */
 

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { mountSecret } from '../../../test/support/harness/mounted-secret.js';
-import { silentLog } from '../../base/log.js';
-import { readConfig } from '../read-config.js';
-import { SETTINGS } from '../settings.js';
-import { ConfigWatch } from './config-watch.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { mountSecret } from '../../../test/support/harness/mounted-secret.ts';
+import { silentLog } from '../../base/log.ts';
+import { readConfig } from '../read-config.ts';
+import { SETTINGS } from '../settings.ts';
+import { ConfigWatch } from './config-watch.ts';
 
 type Files = Record<string, string | object>;
 

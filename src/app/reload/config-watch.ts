@@ -1,11 +1,11 @@
 // Notices changes of the configuration's files. The declared users and the protocols' own lists take effect, and everything else is reported as needing a restart.
 import { isDeepStrictEqual } from 'node:util';
-import type { Log } from '../../base/log.js';
-import type { Loaded } from '../../ops/config/load.js';
-import type { DeclaredUser } from '../../ops/config/users.js';
-import { enabledConnectors, valueAt } from '../serving/connectors.js';
-import { SETTINGS, type Config } from '../settings.js';
-import { digestOfPath, isReadOnce } from './file-digest.js';
+import type { Log } from '../../base/log.ts';
+import type { Loaded } from '../../ops/config/load.ts';
+import type { DeclaredUser } from '../../ops/config/users.ts';
+import { enabledConnectors, valueAt } from '../serving/connectors.ts';
+import { SETTINGS, type Config } from '../settings.ts';
+import { digestOfPath, isReadOnce } from './file-digest.ts';
 
 const USERS_KEY = 'authentication.users';
 

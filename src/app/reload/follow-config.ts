@@ -1,9 +1,9 @@
 // Applies the users and the protocols' own lists of a changed configuration to a running broker.
-import type { Broker } from '../../core/broker-api.js';
-import { describeUserChanges } from '../../ops/security/change-audit.js';
-import type { Security } from '../../ops/security/security.js';
-import type { InstanceParts } from '../instance.js';
-import type { ConnectorCredentials } from '../serving/credentials.js';
+import type { Broker } from '../../core/broker-api.ts';
+import { describeUserChanges } from '../../ops/security/change-audit.ts';
+import type { Security } from '../../ops/security/security.ts';
+import type { InstanceParts } from '../instance.ts';
+import type { ConnectorCredentials } from '../serving/credentials.ts';
 
 interface Parts extends Pick<InstanceParts, 'configWatch' | 'config' | 'log'> {
   readonly security: Security;

@@ -1,16 +1,16 @@
-import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.js';
-import { ClusterUsage } from '../../ops/cluster-usage.js';
-import { Connections } from '../../ops/connections.js';
-import { MessageGroups, type MessageGroupParts } from '../../ops/groups/message-groups.js';
-import { ClusterHistory } from '../../ops/history/cluster-history.js';
-import { History, type HistoryParts } from '../../ops/history/history.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { ProblemMonitor, type MonitorParts } from '../../ops/problems/monitor.js';
-import { ResourceService } from '../../ops/resources/resource-service.js';
-import type { ResourceServiceParts } from '../../ops/resources/types.js';
-import type { TestApi } from '../../ops/test-api/test-api.js';
-import type { WatchParts } from '../../ops/watch/types.js';
-import { Watches } from '../../ops/watch/watches.js';
+import type { ResourceAdmin } from '../../ops/api/resources/resource-routes.ts';
+import { ClusterUsage } from '../../ops/cluster-usage.ts';
+import { Connections } from '../../ops/connections.ts';
+import { MessageGroups, type MessageGroupParts } from '../../ops/groups/message-groups.ts';
+import { ClusterHistory } from '../../ops/history/cluster-history.ts';
+import { History, type HistoryParts } from '../../ops/history/history.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { ProblemMonitor, type MonitorParts } from '../../ops/problems/monitor.ts';
+import { ResourceService } from '../../ops/resources/resource-service.ts';
+import type { ResourceServiceParts } from '../../ops/resources/types.ts';
+import type { TestApi } from '../../ops/test-api/test-api.ts';
+import type { WatchParts } from '../../ops/watch/types.ts';
+import { Watches } from '../../ops/watch/watches.ts';
 
 type Parts = HistoryParts &
   WatchParts &

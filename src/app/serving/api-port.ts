@@ -1,34 +1,34 @@
-import type { Clock } from '../../base/clock.js';
-import type { MemoryAccount } from '../../base/memory/account.js';
-import type { Address, Connector } from '../../connectors/kit/connector.js';
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { OwnBroker } from '../../core/own-broker.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { Placement, RoutingTarget } from '../../core/ports/placement.js';
-import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
-import type { SecuritySource } from '../../ops/api/security/security.js';
-import { createApiServer, type ApiServer } from '../../ops/api/server.js';
-import type { Backups } from '../../ops/backup/backups.js';
-import type { Readiness } from '../../ops/health.js';
-import { createMetrics, type MetricsSources } from '../../ops/metrics.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { RouteHost } from '../../ops/routes/host.js';
-import type { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
-import type { Security } from '../../ops/security/security.js';
-import type { TestApi } from '../../ops/test-api/test-api.js';
-import type { Traces } from '../../ops/trace/traces.js';
-import { DASHBOARD } from '../dashboard.js';
-import type { InstanceParts } from '../instance.js';
-import { VERSION } from '../version.js';
-import { startAdministration } from './administration.js';
-import { enabledConnectors, protocolCatalog } from './connectors.js';
-import type { ConnectorCredentials } from './credentials.js';
-import { NO_HOST } from '../../core/access/resource.js';
-import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
+import type { Clock } from '../../base/clock.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
+import type { Address, Connector } from '../../connectors/kit/connector.ts';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { Placement, RoutingTarget } from '../../core/ports/placement.ts';
+import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
+import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import type { SecuritySource } from '../../ops/api/security/security.ts';
+import { createApiServer, type ApiServer } from '../../ops/api/server.ts';
+import type { Backups } from '../../ops/backup/backups.ts';
+import type { Readiness } from '../../ops/health.ts';
+import { createMetrics, type MetricsSources } from '../../ops/metrics.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { RouteHost } from '../../ops/routes/host.ts';
+import type { CertificateExpiry } from '../../ops/security/certificate-expiry.ts';
+import type { Security } from '../../ops/security/security.ts';
+import type { TestApi } from '../../ops/test-api/test-api.ts';
+import type { Traces } from '../../ops/trace/traces.ts';
+import { DASHBOARD } from '../dashboard.ts';
+import type { InstanceParts } from '../instance.ts';
+import { VERSION } from '../version.ts';
+import { startAdministration } from './administration.ts';
+import { enabledConnectors, protocolCatalog } from './connectors.ts';
+import type { ConnectorCredentials } from './credentials.ts';
+import { NO_HOST } from '../../core/access/resource.ts';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.ts';
 
 /** The sources of the metrics, readiness and cluster status that the API port reports. */
 export type ApiSources = Pick<MetricsSources, 'broker' | 'stats' | 'journal' | 'cluster'> & {
@@ -158,7 +158,7 @@ function securitySource({ config, credentials, node, served }: ApiPortParts): Se
     openPorts: () => credentials.openPorts(),
     checkRights: (rights, user) => credentials.checkRights(rights, `'${user}'`),
     deliveriesOf: async (user) => {
-      const { findDeliveries } = await import('../../ops/api/security/user-deliveries.js');
+      const { findDeliveries } = await import('../../ops/api/security/user-deliveries.ts');
       return findDeliveries(await node.openResources(), served.gate, user);
     },
     clientSettings: (secret, host) => credentials.clientSettings(secret, host, node.security.tls),

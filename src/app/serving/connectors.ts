@@ -1,17 +1,17 @@
-import { prefixFinder } from '../../connectors/kit/channel-prefixes.js';
-import type { Connector } from '../../connectors/kit/connector.js';
+import { prefixFinder } from '../../connectors/kit/channel-prefixes.ts';
+import type { Connector } from '../../connectors/kit/connector.ts';
 import type {
   ConnectorDescriptor,
   ListenerDescription,
   SettingsSchema,
   StoredData,
-} from '../../connectors/kit/descriptor.js';
-import { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Placement } from '../../core/ports/placement.js';
-import { ProtocolCatalog } from '../../ops/protocols.js';
-import { CONNECTORS } from '../connector-list.js';
-import type { Config } from '../settings.js';
-import type { OwnBroker } from '../../core/own-broker.js';
+} from '../../connectors/kit/descriptor.ts';
+import { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import { ProtocolCatalog } from '../../ops/protocols.ts';
+import { CONNECTORS } from '../connector-list.ts';
+import type { Config } from '../settings.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
 
 export type Descriptor = ConnectorDescriptor<SettingsSchema, Config>;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { startServer, urlOf, type ServerOptions } from '../../../test/support/broker/server.js';
-import { channelName } from '../../core/channel-name.js';
-import { createMemoryJournal, type MemoryFaults } from '../../journal/memory/index.js';
-import type { RunningBroker } from '../instance.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { startServer, urlOf, type ServerOptions } from '../../../test/support/broker/server.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { createMemoryJournal, type MemoryFaults } from '../../journal/memory/index.ts';
+import type { RunningBroker } from '../instance.ts';
 
 const channel = channelName('orders');
 

@@ -1,24 +1,24 @@
 import { X509Certificate } from 'node:crypto';
-import type { Log } from '../../base/log.js';
-import { percentEncode } from '../../base/percent.js';
-import type { SharedPortGuard } from '../../connectors/kit/access/identity.js';
-import { CredentialList, type ListedLogin } from '../../connectors/kit/access/credential-list.js';
-import type { Address } from '../../connectors/kit/connector.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import { describeListChanges } from '../../ops/security/change-audit.js';
-import { isFullyGuarded } from '../../ops/security/exposure.js';
-import type { CredentialLists } from '../../ops/security/security.js';
-import { hasTls } from '../../ops/security/tls-settings.js';
-import type { IssuedSecret } from '../../ops/security/users/verifier.js';
-import { bracketed, coversHost, publicHost } from '../../transport/net/certificate-hosts.js';
-import type { TlsSource } from '../../transport/net/tls-gate.js';
-import type { Config } from '../settings.js';
-import { DESCRIPTORS, enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
-import type { ListenerDescription } from '../../connectors/kit/descriptor.js';
-import { ACCESSES, type Access } from '../../core/access/resource.js';
-import { BrokerError } from '../../core/errors.js';
-import type { DeclaredUser, Rights } from '../../ops/config/users.js';
-import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
+import type { Log } from '../../base/log.ts';
+import { percentEncode } from '../../base/percent.ts';
+import type { SharedPortGuard } from '../../connectors/kit/access/identity.ts';
+import { CredentialList, type ListedLogin } from '../../connectors/kit/access/credential-list.ts';
+import type { Address } from '../../connectors/kit/connector.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import { describeListChanges } from '../../ops/security/change-audit.ts';
+import { isFullyGuarded } from '../../ops/security/exposure.ts';
+import type { CredentialLists } from '../../ops/security/security.ts';
+import { hasTls } from '../../ops/security/tls-settings.ts';
+import type { IssuedSecret } from '../../ops/security/users/verifier.ts';
+import { bracketed, coversHost, publicHost } from '../../transport/net/certificate-hosts.ts';
+import type { TlsSource } from '../../transport/net/tls-gate.ts';
+import type { Config } from '../settings.ts';
+import { DESCRIPTORS, enabledConnectors, listenersOf, type Descriptor } from './connectors.ts';
+import type { ListenerDescription } from '../../connectors/kit/descriptor.ts';
+import { ACCESSES, type Access } from '../../core/access/resource.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { DeclaredUser, Rights } from '../../ops/config/users.ts';
+import type { NamedResource } from '../../connectors/kit/access/stored-access.ts';
 
 const TRUST =
   "Clients must trust the certificate's authority, which is ca.pem after `polymq secure`. Give its path in NODE_EXTRA_CA_CERTS, " +

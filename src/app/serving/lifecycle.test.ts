@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { Lifecycle, type Stage } from './lifecycle.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { Lifecycle, type Stage } from './lifecycle.ts';
 
 function stages(
   names: readonly string[],

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Phase } from '../../ops/health.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Phase } from '../../ops/health.ts';
 
 /** One component of the broker. It may depend only on the stages before it. */
 export interface Stage {

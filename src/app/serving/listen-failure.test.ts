@@ -1,8 +1,8 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../../test/support/broker/server.js';
-import { explainListenFailure } from './listen-failure.js';
-import { configFrom, type ConfigOverrides } from '../read-config.js';
+import { startServer } from '../../../test/support/broker/server.ts';
+import { explainListenFailure } from './listen-failure.ts';
+import { configFrom, type ConfigOverrides } from '../read-config.ts';
 
 describe('a port that cannot be opened', () => {
   it.each<[string, (port: number) => ConfigOverrides]>([

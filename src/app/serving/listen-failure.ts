@@ -1,5 +1,5 @@
-import { portSettings } from './listeners.js';
-import type { Config } from '../settings.js';
+import { portSettings } from './listeners.ts';
+import type { Config } from '../settings.ts';
 
 /** Most errors to examine in a chain of causes. */
 const CAUSES_MAX = 8;

@@ -1,10 +1,10 @@
-import type { Address } from '../../connectors/kit/connector.js';
-import type { ListenerDescription, TryAgain } from '../../connectors/kit/descriptor.js';
-import type { ListenerPlan } from '../../transport/net/listener-plan.js';
-import { withoutPlain, type TlsSource } from '../../transport/net/tls-gate.js';
-import type { Endpoint } from '../../connectors/kit/cluster-nodes.js';
-import { enabledConnectors, listenersOf, type Descriptor } from './connectors.js';
-import type { Config } from '../settings.js';
+import type { Address } from '../../connectors/kit/connector.ts';
+import type { ListenerDescription, TryAgain } from '../../connectors/kit/descriptor.ts';
+import type { ListenerPlan } from '../../transport/net/listener-plan.ts';
+import { withoutPlain, type TlsSource } from '../../transport/net/tls-gate.ts';
+import type { Endpoint } from '../../connectors/kit/cluster-nodes.ts';
+import { enabledConnectors, listenersOf, type Descriptor } from './connectors.ts';
+import type { Config } from '../settings.ts';
 
 /** What a node needs to open a connector's port without running the connector. */
 export interface PlannedListener extends ListenerPlan {

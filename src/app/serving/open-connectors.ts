@@ -1,19 +1,19 @@
-import { prefixFinder, queueNameCheck } from '../../connectors/kit/channel-prefixes.js';
-import { createClients } from '../../connectors/kit/access/clients.js';
-import type { CredentialList } from '../../connectors/kit/access/credential-list.js';
-import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
-import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.js';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
-import type { Config } from '../settings.js';
+import { prefixFinder, queueNameCheck } from '../../connectors/kit/channel-prefixes.ts';
+import { createClients } from '../../connectors/kit/access/clients.ts';
+import type { CredentialList } from '../../connectors/kit/access/credential-list.ts';
+import type { Connector, ConnectorContext } from '../../connectors/kit/connector.ts';
+import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.ts';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import type { Config } from '../settings.ts';
 import {
   CHANNELS,
   DESCRIPTORS,
   enabledConnectors,
   registerTranslators,
   type Descriptor,
-} from './connectors.js';
-import { plannedListeners } from './listeners.js';
-import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.js';
+} from './connectors.ts';
+import { plannedListeners } from './listeners.ts';
+import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.ts';
 
 /** What the composition root has for its connectors. */
 export type ConnectorHost = HookTargets &

@@ -1,8 +1,8 @@
 import { networkInterfaces } from 'node:os';
 import { expect, it } from 'vitest';
-import { SeededIds } from '../../base/ids.js';
-import { configFrom, type ConfigOverrides } from '../read-config.js';
-import { NodePorts } from './own-ports.js';
+import { SeededIds } from '../../base/ids.ts';
+import { configFrom, type ConfigOverrides } from '../read-config.ts';
+import { NodePorts } from './own-ports.ts';
 
 const BOUND = 40_000;
 const LOOPBACK = ['127.0.0.1', '::1', '0:0:0:0:0:0:0:1', '::ffff:127.0.0.1', '::ffff:7f00:1'];

@@ -1,12 +1,12 @@
 import { BlockList, isIP } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Address } from '../../connectors/kit/connector.js';
-import { isLoopbackHost } from '../../transport/net/loopback.js';
-import { holds, plainAddress } from '../../transport/outgoing/address-kind.js';
-import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
-import type { InstanceParts } from '../instance.js';
-import { enabledConnectors, listenersOf } from './connectors.js';
-import { portSettings } from './listeners.js';
+import type { Address } from '../../connectors/kit/connector.ts';
+import { isLoopbackHost } from '../../transport/net/loopback.ts';
+import { holds, plainAddress } from '../../transport/outgoing/address-kind.ts';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.ts';
+import type { InstanceParts } from '../instance.ts';
+import { enabledConnectors, listenersOf } from './connectors.ts';
+import { portSettings } from './listeners.ts';
 
 /** A connection to one of these goes to this machine. */
 const UNSPECIFIED = ['0.0.0.0', '::'];

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import type { Connector, ConnectorContext } from '../../connectors/kit/connector.js';
-import { dialectGuests } from '../../transport/amqp10/sharing/guests.js';
-import type { PortGuest } from '../../transport/net/shared-port.js';
-import type { Config } from '../settings.js';
-import { DESCRIPTORS, enabledConnectors } from './connectors.js';
+import type { Connector, ConnectorContext } from '../../connectors/kit/connector.ts';
+import { dialectGuests } from '../../transport/amqp10/sharing/guests.ts';
+import type { PortGuest } from '../../transport/net/shared-port.ts';
+import type { Config } from '../settings.ts';
+import { DESCRIPTORS, enabledConnectors } from './connectors.ts';
 
 type Context = Pick<ConnectorContext, 'bodies' | 'clock' | 'identity' | 'log' | 'tls' | 'version'>;
 

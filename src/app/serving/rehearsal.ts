@@ -1,18 +1,18 @@
 // Checks a configuration by running the code of a start on a scratch broker in memory (ADR-0102).
-import { SystemClock, type Clock } from '../../base/clock.js';
-import { SystemIds } from '../../base/ids.js';
-import { silentLog, type Log } from '../../base/log.js';
-import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.js';
-import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.js';
-import { describeError } from '../../core/errors.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
-import type { Definitions } from '../../core/recovery/definitions.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import { coreLimits } from '../core-limits.js';
-import type { InstanceParts } from '../instance.js';
-import { enabledConnectors } from './connectors.js';
-import { plannedListeners } from './listeners.js';
-import { Serving } from './serving.js';
+import { SystemClock, type Clock } from '../../base/clock.ts';
+import { SystemIds } from '../../base/ids.ts';
+import { silentLog, type Log } from '../../base/log.ts';
+import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.ts';
+import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.ts';
+import { describeError } from '../../core/errors.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
+import type { Definitions } from '../../core/recovery/definitions.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import { coreLimits } from '../core-limits.ts';
+import type { InstanceParts } from '../instance.ts';
+import { enabledConnectors } from './connectors.ts';
+import { plannedListeners } from './listeners.ts';
+import { Serving } from './serving.ts';
 
 /** A `Supervisor` runs only the workers whose source its node owns. So no route, shovel, push or trigger runs here. */
 const WITHOUT_WORKERS: Placement = { ...LOCAL_PLACEMENT, owns: () => false };

@@ -1,49 +1,49 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
-import { MemoryAccount } from '../../base/memory/account.js';
-import { MovableClock } from '../../base/movable-clock.js';
-import { within } from '../../base/within.js';
-import { stateQueueTest } from '../../connectors/kit/channel-prefixes.js';
-import type { Address, Connector } from '../../connectors/kit/connector.js';
-import { stopInPhases, type StoppingCore } from '../../connectors/kit/hosting/stop-in-phases.js';
-import type { Lifetime } from '../../connectors/kit/lifetime.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { TopicBridge } from '../../connectors/kit/topic-bridge.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.js';
-import { MessageEvents } from '../../core/ports/observer.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
-import { Backups } from '../../ops/backup/backups.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { RouteHost } from '../../ops/routes/host.js';
-import { CertificateExpiry } from '../../ops/security/certificate-expiry.js';
-import { openSecurity, type Security } from '../../ops/security/security.js';
-import { setAlias } from '../../ops/set-alias.js';
-import type { TestApi } from '../../ops/test-api/test-api.js';
-import { Tracer } from '../../ops/trace/tracer.js';
-import { Traces } from '../../ops/trace/traces.js';
-import type { Faults } from '../../core/faults/faults.js';
-import { memoryLimits } from '../core-limits.js';
-import { createApiPort, type ApiSources } from './api-port.js';
-import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.js';
-import { portGuests } from './port-guests.js';
-import { keepDisabledFanOuts, openConnector } from './open-connectors.js';
-import type { InstanceParts } from '../instance.js';
-import type { Stage } from './lifecycle.js';
-import { followConfig } from '../reload/follow-config.js';
-import { VERSION } from '../version.js';
-import { ConnectorCredentials } from './credentials.js';
-import type { OwnBroker } from '../../core/own-broker.js';
-import { StrictMode } from '../../core/strict/strict-mode.js';
-import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.js';
-import { deferred } from '../../base/deferred.js';
-import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.js';
-import type { StorageQuotaHost } from '../../ops/storage-quota-host.js';
-import { describeError } from '../../core/errors.js';
-import { applyOrFail, type ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
-import { NodePorts } from './own-ports.js';
+import type { Clock } from '../../base/clock.ts';
+import { MemoryAccount } from '../../base/memory/account.ts';
+import { MovableClock } from '../../base/movable-clock.ts';
+import { within } from '../../base/within.ts';
+import { stateQueueTest } from '../../connectors/kit/channel-prefixes.ts';
+import type { Address, Connector } from '../../connectors/kit/connector.ts';
+import { stopInPhases, type StoppingCore } from '../../connectors/kit/hosting/stop-in-phases.ts';
+import type { Lifetime } from '../../connectors/kit/lifetime.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { TopicBridge } from '../../connectors/kit/topic-bridge.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { ClusterNodes } from '../../connectors/kit/cluster-nodes.ts';
+import { MessageEvents } from '../../core/ports/observer.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
+import { Backups } from '../../ops/backup/backups.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { RouteHost } from '../../ops/routes/host.ts';
+import { CertificateExpiry } from '../../ops/security/certificate-expiry.ts';
+import { openSecurity, type Security } from '../../ops/security/security.ts';
+import { setAlias } from '../../ops/set-alias.ts';
+import type { TestApi } from '../../ops/test-api/test-api.ts';
+import { Tracer } from '../../ops/trace/tracer.ts';
+import { Traces } from '../../ops/trace/traces.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import { memoryLimits } from '../core-limits.ts';
+import { createApiPort, type ApiSources } from './api-port.ts';
+import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.ts';
+import { portGuests } from './port-guests.ts';
+import { keepDisabledFanOuts, openConnector } from './open-connectors.ts';
+import type { InstanceParts } from '../instance.ts';
+import type { Stage } from './lifecycle.ts';
+import { followConfig } from '../reload/follow-config.ts';
+import { VERSION } from '../version.ts';
+import { ConnectorCredentials } from './credentials.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import { StrictMode } from '../../core/strict/strict-mode.ts';
+import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
+import type { StorageQuotaHost } from '../../ops/storage-quota-host.ts';
+import { describeError } from '../../core/errors.ts';
+import { applyOrFail, type ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import { NodePorts } from './own-ports.ts';
 
 /** Milliseconds for the connector of this name. */
 type GraceOf = (connector: string) => number;
@@ -162,7 +162,7 @@ export class Serving {
   async loadSecurity(): Promise<Security> {
     const { config, clock, log } = this.#parts;
     if (config.quotas.storage.length > 0) {
-      const loaded = await import('../../ops/storage-quota-host.js');
+      const loaded = await import('../../ops/storage-quota-host.ts');
       const parts = { prefixes: CHANNELS, spellings: this.#credentials, log, setbacks: this.events.setbacks };
       this.#storage = new loaded.StorageQuotaHost(config.quotas.storage, parts);
     }
@@ -209,7 +209,7 @@ export class Serving {
       name: 'span export',
       start: async () => {
         if (config.otel.exporterOtlpEndpoint === '' && config.otel.exporterOtlpTracesEndpoint === '') return;
-        const { startSpanExport } = await import('../../ops/trace/span-export.js');
+        const { startSpanExport } = await import('../../ops/trace/span-export.ts');
         const parts = { settings: config.otel, events: this.events, prefixes: CHANNELS, version: VERSION };
         stop = await startSpanExport({ ...parts, log: log.child({ component: 'otel' }) });
       },
@@ -224,7 +224,7 @@ export class Serving {
       name: 'test API',
       start: async () => {
         if (!(clock instanceof MovableClock)) return;
-        const { TestApi } = await import('../../ops/test-api/test-api.js');
+        const { TestApi } = await import('../../ops/test-api/test-api.ts');
         this.#faults = await store().broker.loadFaults();
         this.testApi = new TestApi({
           faults: this.#faults,
@@ -439,7 +439,7 @@ export class Serving {
     const { broker } = this.#serves();
     const [manager, { routeResources }] = await Promise.all([
       openResources(this.#serves(), this.#parts.config, this.#running),
-      import('../../ops/routes/resources.js'),
+      import('../../ops/routes/resources.ts'),
     ]);
     return manager.with(routeResources({ broker, manager }, this.#routes));
   }

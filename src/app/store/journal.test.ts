@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { OpenStore } from '../../../test/support/core/disk-store.js';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { configFrom } from '../read-config.js';
-import { openJournal } from './journal.js';
+import { OpenStore } from '../../../test/support/core/disk-store.ts';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { configFrom } from '../read-config.ts';
+import { openJournal } from './journal.ts';
 
 it('with STORE_SYNC=interval, commits an entry first and syncs it after STORE_SYNC_INTERVAL_MS', async () => {
   const folder = temporaryFolder();

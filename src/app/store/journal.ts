@@ -1,9 +1,9 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Journal } from '../../core/ports/journal.js';
-import type { StoreConfig } from '../../ops/config/sections.js';
-import { withinMemory } from '../process/memory-limit.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import type { StoreConfig } from '../../ops/config/sections.ts';
+import { withinMemory } from '../process/memory-limit.ts';
 
 /** The part of a small container's memory that the cache of the newest messages may take. */
 const CACHE_PART = 1 / 16;
@@ -23,7 +23,7 @@ export const IN_MEMORY_WARNING = 'The store is in memory: all data is lost when 
 /** Whether `openJournal` is going to create the store. One in memory may follow any earlier one, of which it knows nothing. */
 export async function isNewStore({ engine, path }: StoreConfig): Promise<boolean> {
   if (engine !== 'disk') return false;
-  const { storeExists } = await import('../../journal/disk/index.js');
+  const { storeExists } = await import('../../journal/disk/index.ts');
   // `openJournal` explains why a folder cannot be read.
   return !(await storeExists(path).catch(() => true));
 }
@@ -32,14 +32,14 @@ export async function isNewStore({ engine, path }: StoreConfig): Promise<boolean
 export async function openJournal({ config, hasBanner = false, ...parts }: JournalParts): Promise<Journal> {
   switch (config.engine) {
     case 'memory': {
-      const { createMemoryJournal } = await import('../../journal/memory/index.js');
+      const { createMemoryJournal } = await import('../../journal/memory/index.ts');
       if (!hasBanner) parts.log.warn(IN_MEMORY_WARNING);
       return createMemoryJournal();
     }
     case 'nats':
       throw new Error('A journal in NATS can be opened only by a cluster node');
     case 'disk': {
-      const { DEFAULT_FRESH_BYTES_MAX, openDiskJournal } = await import('../../journal/disk/index.js');
+      const { DEFAULT_FRESH_BYTES_MAX, openDiskJournal } = await import('../../journal/disk/index.ts');
       const { path: directory, sync, syncIntervalMs, minFreeBytes } = config;
       const freshBytesMax = withinMemory(DEFAULT_FRESH_BYTES_MAX, CACHE_PART);
       try {

@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { exportState, importState, type PortableStats } from '../../core/recovery/portable.js';
-import type { StoppedParts } from '../../core/recovery/stopped-state.js';
-import { storeExists } from '../../journal/disk/index.js';
-import { openJournal } from './journal.js';
-import type { Config } from '../settings.js';
-import { readStoreFile, writeStoreFile } from './store-file.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { exportState, importState, type PortableStats } from '../../core/recovery/portable.ts';
+import type { StoppedParts } from '../../core/recovery/stopped-state.ts';
+import { storeExists } from '../../journal/disk/index.ts';
+import { openJournal } from './journal.ts';
+import type { Config } from '../settings.ts';
+import { readStoreFile, writeStoreFile } from './store-file.ts';
 
 export interface StoppedStoreParts {
   readonly config: Config;
@@ -19,7 +19,7 @@ export interface StoppedStoreParts {
 /** Writes the configured store into a new file. Rejects while a broker runs on it. */
 export async function exportStore(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   const { engine, path } = parts.config.store;
-  if (engine === 'nats') return (await import('../cluster/stopped.js')).exportFromNats(parts, file);
+  if (engine === 'nats') return (await import('../cluster/stopped.ts')).exportFromNats(parts, file);
   // Without this check, a mistyped path would look like an empty store.
   if (engine === 'disk' && !(await storeExists(path)))
     throw new BrokerError('not-found', `STORE_PATH: there is no store in ${path}`);
@@ -29,7 +29,7 @@ export async function exportStore(parts: StoppedStoreParts, file: string): Promi
 /** Creates the configured store and fills it from a file. Rejects while a broker runs on it. */
 export async function importStore(parts: StoppedStoreParts, file: string): Promise<PortableStats> {
   if (parts.config.store.engine === 'nats')
-    return (await import('../cluster/stopped.js')).importIntoNats(parts, file);
+    return (await import('../cluster/stopped.ts')).importIntoNats(parts, file);
   return withJournal(parts, (store) => importState(store, readStoreFile(file)));
 }
 

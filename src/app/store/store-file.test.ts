@@ -2,9 +2,9 @@ import { execFileSync } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
-import { readStoreFileStateFirst, writeStoreFile } from './store-file.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import type { PortableStats, PortableItem } from '../../core/recovery/portable.ts';
+import { readStoreFileStateFirst, writeStoreFile } from './store-file.ts';
 
 describe('a file that is read with its state first', () => {
   const folder = temporaryFolder();

@@ -1,9 +1,9 @@
 import { constants, createReadStream } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { PRIVATE_FILE, writeNewFile } from '../../base/files/durable.js';
-import { BrokerError } from '../../core/errors.js';
-import type { PortableStats, PortableItem } from '../../core/recovery/portable.js';
+import { PRIVATE_FILE, writeNewFile } from '../../base/files/durable.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { PortableStats, PortableItem } from '../../core/recovery/portable.ts';
 
 /*
  * The export format, little endian: 8 bytes of magic that end in the format version, then frames. A frame is

@@ -1,13 +1,13 @@
-import type { RestoreRouting, TargetOf } from '../../cluster/transfer/index.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
+import type { RestoreRouting, TargetOf } from '../../cluster/transfer/index.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import { ON_CONTROLLER } from '../../core/ports/placement.ts';
 import {
   CONTROLLER_PREFIXES,
   DESCRIPTORS,
   registerTranslators,
   enabledConnectors,
-} from '../serving/connectors.js';
-import type { Config } from '../settings.js';
+} from '../serving/connectors.ts';
+import type { Config } from '../settings.ts';
 
 // Only export and import load this module. They need every connector, because a store can hold the data of a disabled one.
 const STORED = await Promise.all(DESCRIPTORS.map((descriptor) => descriptor.loadStored()));

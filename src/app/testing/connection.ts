@@ -1,11 +1,11 @@
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { extname, join } from 'node:path';
 import { MessageChannel, Worker } from 'node:worker_threads';
-import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { plainDataProblem, queryProblem } from '../../ops/test-api/plain-data.js';
-import type { Answer, Call, Warning } from './thread.js';
+import { parseExactJson, stringifyExactJson } from '../../base/exact-json.ts';
+import { plainDataProblem, queryProblem } from '../../ops/test-api/plain-data.ts';
+import type { Answer, Call, Warning } from './thread.ts';
 
-const THREAD_FILE = join(dirname(fileURLToPath(import.meta.url)), 'thread.js');
+/** The thread's program lies beside this module: as source beside the source, and built beside the build. */
+const THREAD_FILE = join(import.meta.dirname, extname(import.meta.url) === '.ts' ? 'thread.ts' : 'thread.js');
 
 /** Jest loads this module again for each test file but shares Node's classes, so the thread is kept on one of them. */
 const THREAD = Symbol.for(THREAD_FILE);

@@ -1,23 +1,23 @@
 import * as v from 'valibot';
-import { SystemClock } from '../../base/clock.js';
-import { stringifyExactJson } from '../../base/exact-json.js';
-import { SystemIds } from '../../base/ids.js';
-import { silentLog, type Log } from '../../base/log.js';
-import { OpenGate } from '../../core/access/gatekeeper.js';
-import { readTextFile } from '../../input/files/read-file.js';
-import { isTable, readShape } from '../../input/schemas/read.js';
-import { structure } from '../../input/schemas/shapes.js';
-import { valuesSource } from '../../ops/config/source.js';
-import { yamlSource } from '../../ops/config/yaml-source.js';
-import { connectionDetails, PRIVATE_SETTINGS, privateDefaults } from '../dev/private-broker.js';
-import { startOnStandardPorts } from '../dev/standard-ports.js';
-import { started } from '../instance.js';
-import { chooseProtocols } from '../protocol-choice.js';
-import { configOfSources } from '../read-config.js';
-import { SETTINGS, type Config } from '../settings.js';
-import { SingleNodeRoot } from '../single-node-root.js';
-import { explainListenFailure } from '../serving/listen-failure.js';
-import { NO_HOST } from '../../core/access/resource.js';
+import { SystemClock } from '../../base/clock.ts';
+import { stringifyExactJson } from '../../base/exact-json.ts';
+import { SystemIds } from '../../base/ids.ts';
+import { silentLog, type Log } from '../../base/log.ts';
+import { OpenGate } from '../../core/access/gatekeeper.ts';
+import { readTextFile } from '../../input/files/read-file.ts';
+import { isTable, readShape } from '../../input/schemas/read.ts';
+import { structure } from '../../input/schemas/shapes.ts';
+import { valuesSource } from '../../ops/config/source.ts';
+import { yamlSource } from '../../ops/config/yaml-source.ts';
+import { connectionDetails, PRIVATE_SETTINGS, privateDefaults } from '../dev/private-broker.ts';
+import { startOnStandardPorts } from '../dev/standard-ports.ts';
+import { started } from '../instance.ts';
+import { chooseProtocols } from '../protocol-choice.ts';
+import { configOfSources } from '../read-config.ts';
+import { SETTINGS, type Config } from '../settings.ts';
+import { SingleNodeRoot } from '../single-node-root.ts';
+import { explainListenFailure } from '../serving/listen-failure.ts';
+import { NO_HOST } from '../../core/access/resource.ts';
 
 const optionsShape = structure({
   config: v.optional(
@@ -63,7 +63,7 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
       startOutage: (input: unknown) => api.faults.startOutage(input),
       endOutage: () => api.faults.endOutage(),
       trace: async (query: unknown) =>
-        (await import('../../ops/test-api/trace-query.js')).traceOf(query, gate.clientOf('', NO_HOST), {
+        (await import('../../ops/test-api/trace-query.ts')).traceOf(query, gate.clientOf('', NO_HOST), {
           gate,
           traces: root.traces,
           checkChannel: (channel) => api.checkTraced(channel),

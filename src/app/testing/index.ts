@@ -1,10 +1,10 @@
-import { keepOpenNotice, keepOpenSeconds } from '../dev/keep-open.js';
-import { Connection } from './connection.js';
-import { blockOnce, checkAfterTests, describeFailedTest, messageOf } from './keep-open.js';
-import type { Call } from './thread.js';
-import type { StartTestBroker, TestBroker } from './types.js';
+import { keepOpenNotice, keepOpenSeconds } from '../dev/keep-open.ts';
+import { Connection } from './connection.ts';
+import { blockOnce, checkAfterTests, describeFailedTest, messageOf } from './keep-open.ts';
+import type { Call } from './thread.ts';
+import type { StartTestBroker, TestBroker } from './types.ts';
 
-export type * from './types.js';
+export type * from './types.ts';
 
 /** Starts a broker for tests: dev profile, in memory, on free loopback ports. See docs/testing.md. */
 export const startTestBroker: StartTestBroker = async (options = {}) => {

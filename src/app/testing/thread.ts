@@ -1,8 +1,8 @@
 import { parentPort, type MessagePort } from 'node:worker_threads';
-import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { ExpectationFailed } from '../../ops/test-api/expectation-failed.js';
-import { startHostedBroker, type HostedBroker } from './hosted-broker.js';
-import { containConnectionErrors } from '../../transport/net/connection-scope.js';
+import { parseExactJson, stringifyExactJson } from '../../base/exact-json.ts';
+import { ExpectationFailed } from '../../ops/test-api/expectation-failed.ts';
+import { startHostedBroker, type HostedBroker } from './hosted-broker.ts';
+import { containConnectionErrors } from '../../transport/net/connection-scope.ts';
 
 export interface Call {
   readonly id: number;

@@ -1,5 +1,5 @@
 // This file imports only the generated settings, because the CommonJS entry gets a copy of the declarations of both.
-import type { TestBrokerConfig } from './gen/config-types.js';
+import type { TestBrokerConfig } from './gen/config-types.ts';
 
 export type { TestBrokerConfig };
 

@@ -5,7 +5,7 @@
  * four bytes. Removing the first byte and XORing it into five later ones therefore leaves the CRC as it was. That is repeated until only
  * the last 836 bytes remain. For CRC-32, the same holds for the 16th power of x^300 + x^155 + x^117 + x^89 + 1, which spans 600 bytes.
  */
-import { CRC_FOLD_MODULE } from './gen/crc-fold-module.js';
+import { CRC_FOLD_MODULE } from './gen/crc-fold-module.ts';
 
 const SPAN_BYTES = { crc32: 600, crc32c: 836 } as const;
 export type CrcName = keyof typeof SPAN_BYTES;

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { crc32 as reference } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
-import { CRC_MODULE_FILE, crcModuleSource } from '../../../scripts/crc-module.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { FOLDED_BYTES_MAX, loadFold } from './crc-fold.js';
-import { crc32With, FOLDED_FROM_BYTES } from './crc32.js';
+import { CRC_MODULE_FILE, crcModuleSource } from '../../../scripts/crc-module.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { FOLDED_BYTES_MAX, loadFold } from './crc-fold.ts';
+import { crc32With, FOLDED_FROM_BYTES } from './crc32.ts';
 
 const around = (length: number) => Array.from({ length: 19 }, (_, i) => length - 1 + i);
 

@@ -1,5 +1,5 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import { FOLDED_BYTES_MAX, loadFold, type Fold } from './crc-fold.js';
+import { FOLDED_BYTES_MAX, loadFold, type Fold } from './crc-fold.ts';
 
 /** Shorter input is no faster when it is folded. */
 export const FOLDED_FROM_BYTES = 8192;

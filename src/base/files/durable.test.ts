@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { join, relative } from 'node:path';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { makeDirectory, writeNewFile } from './durable.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { makeDirectory, writeNewFile } from './durable.ts';
 
 let folder: string;
 let path: string;

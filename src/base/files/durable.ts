@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { dirname, join } from 'node:path';
-import { codeOf, retryWhileBusy, SYNC_UNSUPPORTED, syncDirectory } from './platform.js';
+import { codeOf, retryWhileBusy, SYNC_UNSUPPORTED, syncDirectory } from './platform.ts';
 
 /** The modes of what holds messages or secrets: only the owner may read it. */
 export const PRIVATE_FILE = 0o600;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../clock.js';
-import { nextTurn } from '../turn.js';
-import { MemoryAccount } from './account.js';
-import { POOL_LIMITS } from './connection-pool.js';
-import { Holder } from './holder.js';
-import { storedShareBytes } from './stored-share.js';
+import { ManualClock } from '../clock.ts';
+import { nextTurn } from '../turn.ts';
+import { MemoryAccount } from './account.ts';
+import { POOL_LIMITS } from './connection-pool.ts';
+import { Holder } from './holder.ts';
+import { storedShareBytes } from './stored-share.ts';
 
 const MIB = 2 ** 20;
 

@@ -1,10 +1,10 @@
-import { BodyBudget } from '../body-budget.js';
-import { realTime, type Clock } from '../clock.js';
-import type { Log } from '../log.js';
-import { BulkInput } from './bulk-input.js';
-import { ConnectionPool } from './connection-pool.js';
-import type { Holder } from './holder.js';
-import { storedShareBytes } from './stored-share.js';
+import { BodyBudget } from '../body-budget.ts';
+import { realTime, type Clock } from '../clock.ts';
+import type { Log } from '../log.ts';
+import { BulkInput } from './bulk-input.ts';
+import { ConnectionPool } from './connection-pool.ts';
+import type { Holder } from './holder.ts';
+import { storedShareBytes } from './stored-share.ts';
 
 const RECENT_ACTIONS_MAX = 50;
 /** Refusals for one resource are reported once in this time, and no more actions are logged in it than are kept. */

@@ -1,6 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hasWaitingSlices, Slice } from '../slices.js';
+import { hasWaitingSlices, Slice } from '../slices.ts';
 
 export const BULK_LIMITS = {
   /** With this much waiting for one journal, bulk input waits. It is enough to keep a disk busy. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { readCgroupLimit } from './cgroup.js';
+import { readCgroupLimit } from './cgroup.ts';
 
 const V1_UNLIMITED = '9223372036854771712';
 const v1Mount = (root: string, folder = 'memory'): string =>

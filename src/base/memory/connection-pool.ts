@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../clock.js';
-import { findHolder, Holder, type Pool } from './holder.js';
+import type { Clock, Timer } from '../clock.ts';
+import { findHolder, Holder, type Pool } from './holder.ts';
 
 /** Parts are parts of the pool's limit. */
 export const POOL_LIMITS = {

@@ -1,4 +1,4 @@
-import { OutputProgress, type OutputPosition } from './output-progress.js';
+import { OutputProgress, type OutputPosition } from './output-progress.ts';
 
 /** What a connection is charged for, besides its unsent output. `loading` is messages that are being read from the store for it. */
 export type Charge = 'loading' | 'unstored' | 'unsettled' | 'transactions';

@@ -1,6 +1,6 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import { readCgroupLimit } from './cgroup.js';
+import { readCgroupLimit } from './cgroup.ts';
 
 const CGROUP_BYTES = readCgroupLimit();
 /** V8 gives its heap half of a container's memory, but at least this much. */

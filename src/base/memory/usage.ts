@@ -1,5 +1,5 @@
 // On Linux, Node opens a file for these figures, and throws if the process has no file descriptor left. They then keep their last values.
-import { isOutOfDescriptors } from '../lazy-code.js';
+import { isOutOfDescriptors } from '../lazy-code.ts';
 
 let last: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 

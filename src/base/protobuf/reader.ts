@@ -8,7 +8,7 @@ import {
   WIRE_GROUP_END,
   WIRE_LENGTH,
   WIRE_VARINT,
-} from './tags.js';
+} from './tags.ts';
 
 /** The bytes are not a valid protobuf message. */
 export class MalformedMessage extends Error {

@@ -1,4 +1,4 @@
-import { MAP_KEY, MAP_VALUE } from './tags.js';
+import { MAP_KEY, MAP_VALUE } from './tags.ts';
 
 /** Up to this length, a loop copies faster than a call into the runtime. */
 const SHORT_LENGTH_MAX = 64;

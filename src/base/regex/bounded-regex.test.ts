@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StepBudget, StepLimitError } from '../step-budget.js';
-import { BoundedRegex, requireRegex } from './bounded-regex.js';
+import { StepBudget, StepLimitError } from '../step-budget.ts';
+import { BoundedRegex, requireRegex } from './bounded-regex.ts';
 
 function nativeOf(source: string, flags: string): RegExp | undefined {
   try {

@@ -1,9 +1,9 @@
-import { StepBudget, StepLimitError } from '../step-budget.js';
-import { matches } from './matcher.js';
-import { parse, type Parsed } from './parse.js';
-import { parsePcre } from './parse-pcre.js';
-import { isValid, POSIX_CLASSES, UnsupportedSyntaxError } from './pcre-escapes.js';
-import { compile, sizeOf, type Program } from './program.js';
+import { StepBudget, StepLimitError } from '../step-budget.ts';
+import { matches } from './matcher.ts';
+import { parse, type Parsed } from './parse.ts';
+import { parsePcre } from './parse-pcre.ts';
+import { isValid, POSIX_CLASSES, UnsupportedSyntaxError } from './pcre-escapes.ts';
+import { compile, sizeOf, type Program } from './program.ts';
 
 export const REGEX_LIMITS = {
   /** Length of a new expression. */

@@ -1,5 +1,5 @@
-import type { StepBudget } from '../step-budget.js';
-import { Op, type Instruction, type Program } from './program.js';
+import type { StepBudget } from '../step-budget.ts';
+import { Op, type Instruction, type Program } from './program.ts';
 
 /** Entries of the table of visited states. A match that would need more runs without the table. */
 const VISITED_MAX = 1 << 20;

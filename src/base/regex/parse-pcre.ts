@@ -1,6 +1,6 @@
-import type { Node, Parsed } from './parse.js';
-import { ESCAPE, memberOf, POSIX_CLASSES, setOf, UnsupportedSyntaxError } from './pcre-escapes.js';
-import type { Member } from './pcre-escapes.js';
+import type { Node, Parsed } from './parse.ts';
+import { ESCAPE, memberOf, POSIX_CLASSES, setOf, UnsupportedSyntaxError } from './pcre-escapes.ts';
+import type { Member } from './pcre-escapes.ts';
 
 const QUANTIFIER = /(?:([*+?])|\{(\d+)(,(\d*))?\})([?+])?/y;
 const COMMENT = /\(\?#[^)]*\)|\\Q\\E|\\E/y;

@@ -1,4 +1,4 @@
-import type { Node, Parsed } from './parse.js';
+import type { Node, Parsed } from './parse.ts';
 
 /** Instructions of the matcher. `a` and `b` are the operands. */
 export const Op = {

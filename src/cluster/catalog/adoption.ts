@@ -1,9 +1,9 @@
 // After a loss of the controller's data, each partition puts its channels back into the catalog. New channels wait until
 // then, because a channel that was created again earlier could be placed on another partition than its messages.
-import type { Clock } from '../../base/clock.js';
-import type { Change, RegistryView } from '../../core/registry/types.js';
-import { pause } from '../held-calls.js';
-import { GENERATION, generationOf } from './lineage.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Change, RegistryView } from '../../core/registry/types.ts';
+import { pause } from '../held-calls.ts';
+import { GENERATION, generationOf } from './lineage.ts';
 
 /** How long new channels wait for a partition that has no leader. */
 const ADOPTION_MS_MAX = 30_000;

@@ -1,16 +1,16 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { runInTurns } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { isFinalized } from '../../core/ports/store-features.js';
-import type { Bus, BusStream, Coordinator, Member } from '../contract.js';
-import { leadershipNameOf } from '../partitions/leadership-name.js';
-import type { Catalog, Replacement } from './catalog.js';
-import { flatten } from './differences.js';
-import type { Fact } from './facts.js';
-import { Answer, CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.js';
-import { TermScopedLease } from './term-scoped-lease.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { runInTurns } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { isFinalized } from '../../core/ports/store-features.ts';
+import type { Bus, BusStream, Coordinator, Member } from '../contract.ts';
+import { leadershipNameOf } from '../partitions/leadership-name.ts';
+import type { Catalog, Replacement } from './catalog.ts';
+import { flatten } from './differences.ts';
+import type { Fact } from './facts.ts';
+import { Answer, CATALOG_SERVICE, Frame, frame, jsonOf } from './frames.ts';
+import { TermScopedLease } from './term-scoped-lease.ts';
 
 /** The pause between attempts to reach the catalog leader: at first, and after 20 attempts. */
 const RETRY_MS = 25;

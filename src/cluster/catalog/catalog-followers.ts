@@ -1,17 +1,17 @@
-import type { Clock } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { within } from '../../base/within.js';
-import { featuresInUse } from '../../core/ports/store-features.js';
-import type { Bus, BusStream, AcquiredLeadership, Coordinator, Member } from '../contract.js';
-import { announces, isUnsupported, upgradeAdvice } from '../features.js';
-import type { Catalog } from './catalog.js';
-import type { Fact } from './facts.js';
-import { Answer, CATALOG_SERVICE, factFrames, Frame, frame, jsonOf } from './frames.js';
-import { LeaseHolders, type LeaseHoldersParts } from './lease-holders.js';
-import type { CatalogLeaseId } from './term-scoped-lease.js';
-import { bucketOf, type Digests } from './version.js';
+import type { Clock } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { within } from '../../base/within.ts';
+import { featuresInUse } from '../../core/ports/store-features.ts';
+import type { Bus, BusStream, AcquiredLeadership, Coordinator, Member } from '../contract.ts';
+import { announces, isUnsupported, upgradeAdvice } from '../features.ts';
+import type { Catalog } from './catalog.ts';
+import type { Fact } from './facts.ts';
+import { Answer, CATALOG_SERVICE, factFrames, Frame, frame, jsonOf } from './frames.ts';
+import { LeaseHolders, type LeaseHoldersParts } from './lease-holders.ts';
+import type { CatalogLeaseId } from './term-scoped-lease.ts';
+import { bucketOf, type Digests } from './version.ts';
 
 /** The most unapplied batches that a follower may have. Beyond that, it must reconnect and reload. */
 const BEHIND_MAX = 100_000;

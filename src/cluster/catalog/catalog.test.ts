@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../base/log.js';
-import { runAtOnce } from '../../base/slices.js';
-import { Catalog, recordFact } from './catalog.js';
-import type { Fact } from './facts.js';
+import { silentLog } from '../../base/log.ts';
+import { runAtOnce } from '../../base/slices.ts';
+import { Catalog, recordFact } from './catalog.ts';
+import type { Fact } from './facts.ts';
 
 const KEYS = ['a', 'b', 'c', 'd', 'e'];
 const records = (value: number): Fact[] =>

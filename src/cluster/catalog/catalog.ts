@@ -1,18 +1,18 @@
-import type { Log } from '../../base/log.js';
-import type { Steps } from '../../base/slices.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
-import { AliasTable } from '../../core/queue/state/alias-table.js';
-import { RegistryStore } from '../../core/registry/registry-store.js';
-import { queueOfGroup, resolveAlias, resolveFirstPart, type AliasedNames } from '../../core/group-names.js';
-import { CHANNEL_NAMES, type RegistryEntry } from '../../core/registry/types.js';
-import { findDifferences } from './differences.js';
-import type { Fact, RecordState } from './facts.js';
-import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.js';
-import { SLICE_ENTRIES } from './slicing.js';
-import { CatalogVersion } from './version.js';
-import { partitionOfKey } from '../keyed/keys.js';
+import type { Log } from '../../base/log.ts';
+import type { Steps } from '../../base/slices.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.ts';
+import { AliasTable } from '../../core/queue/state/alias-table.ts';
+import { RegistryStore } from '../../core/registry/registry-store.ts';
+import { queueOfGroup, resolveAlias, resolveFirstPart, type AliasedNames } from '../../core/group-names.ts';
+import { CHANNEL_NAMES, type RegistryEntry } from '../../core/registry/types.ts';
+import { findDifferences } from './differences.ts';
+import type { Fact, RecordState } from './facts.ts';
+import { CHANNEL_KINDS, FIRST_CHANNEL_ID, type ChannelKind, type ChannelRecord } from './records.ts';
+import { SLICE_ENTRIES } from './slicing.ts';
+import { CatalogVersion } from './version.ts';
+import { partitionOfKey } from '../keyed/keys.ts';
 
 /** A channel that was created, changed or deleted. */
 export interface ChannelUpdate {

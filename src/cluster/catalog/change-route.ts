@@ -1,7 +1,7 @@
-import type { Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import { HeldCalls, waitLeftMs, type Patience } from '../held-calls.js';
-import { NotHere } from '../partitions/partition.js';
+import type { Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { HeldCalls, waitLeftMs, type Patience } from '../held-calls.ts';
+import { NotHere } from '../partitions/partition.ts';
 
 export const NO_CONTROLLER = 'This node cannot reach the leader of the controller partition. Try again';
 const POLL_MS = 20;

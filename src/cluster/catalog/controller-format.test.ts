@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
-import { WatchedJournal } from '../../../test/support/core/watched-journal.js';
-import { SystemClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { openBroker } from '../../core/broker.js';
-import { channelName } from '../../core/channel-name.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { featuresInUse, INDEPENDENT_PARTITIONS, NUMBERED_CALLS } from '../../core/ports/store-features.js';
+import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.ts';
+import { WatchedJournal } from '../../../test/support/core/watched-journal.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { openBroker } from '../../core/broker.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { featuresInUse, INDEPENDENT_PARTITIONS, NUMBERED_CALLS } from '../../core/ports/store-features.ts';
 
 const channel = channelName('dead-letters');
 

@@ -1,20 +1,20 @@
 // Gives the controller partition its store features before any node sees its catalog. See docs/adr/0087.
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { OpenBroker } from '../../core/broker.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   featuresInUse,
   INDEPENDENT_PARTITIONS,
   NUMBERED_CALLS,
   useStoreFeature,
-} from '../../core/ports/store-features.js';
-import type { Change } from '../../core/registry/types.js';
-import { pause } from '../held-calls.js';
-import { KEY_SPACE, keySpaceOf } from '../keyed/keys.js';
-import type { CatalogAccess } from './catalog-access.js';
-import { CHANNEL_KINDS } from './records.js';
-import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
+} from '../../core/ports/store-features.ts';
+import type { Change } from '../../core/registry/types.ts';
+import { pause } from '../held-calls.ts';
+import { KEY_SPACE, keySpaceOf } from '../keyed/keys.ts';
+import type { CatalogAccess } from './catalog-access.ts';
+import { CHANNEL_KINDS } from './records.ts';
+import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.ts';
 
 /**
  * The leader tries to write the features this many times, at four attempts for each node lease. An older node that was

@@ -1,8 +1,8 @@
 // The definitions of a whole cluster, as one broker would hold them.
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Definitions } from '../../core/recovery/definitions.js';
-import type { Catalog } from './catalog.js';
-import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type SettingsOf } from './records.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Definitions } from '../../core/recovery/definitions.ts';
+import type { Catalog } from './catalog.ts';
+import { RECORD_KINDS, type ChannelKind, type ChannelRecord, type SettingsOf } from './records.ts';
 
 export function definitionsInCatalog({ channels, aliases, registry }: Catalog): Definitions {
   return {

@@ -1,7 +1,7 @@
-import type { Steps } from '../../base/slices.js';
-import { subjectOf, type Fact } from './facts.js';
-import { SliceCounter } from './slicing.js';
-import { bucketOf, CatalogVersion } from './version.js';
+import type { Steps } from '../../base/slices.ts';
+import { subjectOf, type Fact } from './facts.ts';
+import { SliceCounter } from './slicing.ts';
+import { bucketOf, CatalogVersion } from './version.ts';
 
 interface Compared {
   readonly sliceEntries: number;

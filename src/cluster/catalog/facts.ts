@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { RegistryEntry } from '../../core/registry/types.js';
-import type { ChannelKind, ChannelRecord } from './records.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { RegistryEntry } from '../../core/registry/types.ts';
+import type { ChannelKind, ChannelRecord } from './records.ts';
 
 /** One catalog update, as plain JSON: `is` holds the key's new state, and is absent for a deletion. */
 export type Fact =

@@ -1,6 +1,6 @@
-import type { Change } from '../../core/registry/types.js';
-import type { Fact } from './facts.js';
-import { SliceCounter } from './slicing.js';
+import type { Change } from '../../core/registry/types.ts';
+import type { Fact } from './facts.ts';
+import { SliceCounter } from './slicing.ts';
 
 /** Bus services: the stream that a catalog follower reads, and the call that makes a change. */
 export const CATALOG_SERVICE = 'catalog.resume';

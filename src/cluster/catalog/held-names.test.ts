@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
-import { BrokerError } from '../../core/errors.js';
-import { HOLD_LIMITS } from './held-names.js';
+import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { HOLD_LIMITS } from './held-names.ts';
 
 async function holding() {
   const cluster = new MemoryCluster({ partitions: 2 });

@@ -1,9 +1,9 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { IdSource } from '../../base/ids.js';
-import type { DeletionHold } from '../../core/ports/deletion-holds.js';
-import type { CatalogAccess } from './catalog-access.js';
-import { HOLD_KIND } from './records.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { DeletionHold } from '../../core/ports/deletion-holds.ts';
+import type { CatalogAccess } from './catalog-access.ts';
+import { HOLD_KIND } from './records.ts';
 
 export const HOLD_LIMITS: { readonly ageMs: number } = {
   /**

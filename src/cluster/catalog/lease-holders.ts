@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Change, RegistryView } from '../../core/registry/types.js';
-import type { Coordinator, MemberAbout } from '../contract.js';
-import { FIRST_CHANNEL_ID } from './records.js';
-import { aboutRevoked, leaseName, leaseReportOf, type CatalogLeaseId } from './term-scoped-lease.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Change, RegistryView } from '../../core/registry/types.ts';
+import type { Coordinator, MemberAbout } from '../contract.ts';
+import { FIRST_CHANNEL_ID } from './records.ts';
+import { aboutRevoked, leaseName, leaseReportOf, type CatalogLeaseId } from './term-scoped-lease.ts';
 
 /** The leases are stored under this registry kind, because every release leaves it out of an export. */
 const { kind } = FIRST_CHANNEL_ID;

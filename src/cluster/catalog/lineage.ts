@@ -1,9 +1,9 @@
 // Lets a partition tell a deleted channel from a channel that the catalog has lost. A catalog that was lost, or restored
 // from an old copy, lacks channels that nobody deleted. So each catalog leader numbers the channels that it creates, and
 // stores the count with each creation: a missing channel whose number is within the count was deleted. See docs/adr/0072.
-import type { IdSource } from '../../base/ids.js';
-import type { Change, RegistryView } from '../../core/registry/types.js';
-import { FIRST_CHANNEL_ID } from './records.js';
+import type { IdSource } from '../../base/ids.ts';
+import type { Change, RegistryView } from '../../core/registry/types.ts';
+import { FIRST_CHANNEL_ID } from './records.ts';
 
 /** These records are stored under this registry kind, because every release leaves it out of an export. */
 const { kind } = FIRST_CHANNEL_ID;

@@ -1,6 +1,6 @@
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { scoreOf } from '../partitions/assignment.js';
-import type { Catalog } from './catalog.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { scoreOf } from '../partitions/assignment.ts';
+import type { Catalog } from './catalog.ts';
 
 /**
  * Chooses the partition of each new channel. It avoids the controller, because every node follows that partition, and it is

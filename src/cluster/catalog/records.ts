@@ -1,7 +1,7 @@
-import type { Broker } from '../../core/broker-api.js';
-import type { LogSettings } from '../../core/log-types.js';
-import type { QueueSettings } from '../../core/queue-types.js';
-import { keySpaceOf } from '../keyed/keys.js';
+import type { Broker } from '../../core/broker-api.ts';
+import type { LogSettings } from '../../core/log-types.ts';
+import type { QueueSettings } from '../../core/queue-types.ts';
+import { keySpaceOf } from '../keyed/keys.ts';
 
 /** Queues and logs have separate namespaces, so a queue and a log may share a name. */
 export type ChannelKind = 'queue' | 'log';

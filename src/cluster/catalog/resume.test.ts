@@ -1,16 +1,16 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { MemoryStream } from '../../../test/support/cluster/memory-bus.js';
-import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
-import { WatchedJournal } from '../../../test/support/core/watched-journal.js';
-import { nextTurn } from '../../base/turn.js';
-import { channelName } from '../../core/channel-name.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import { RegistryStore } from '../../core/registry/registry-store.js';
-import type { Change } from '../../core/registry/types.js';
-import type { Fact } from './facts.js';
-import { Frame, jsonOf } from './frames.js';
-import { bucketOf } from './version.js';
+import { MemoryStream } from '../../../test/support/cluster/memory-bus.ts';
+import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.ts';
+import { WatchedJournal } from '../../../test/support/core/watched-journal.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER } from '../../core/ports/placement.ts';
+import { RegistryStore } from '../../core/registry/registry-store.ts';
+import type { Change } from '../../core/registry/types.ts';
+import type { Fact } from './facts.ts';
+import { Frame, jsonOf } from './frames.ts';
+import { bucketOf } from './version.ts';
 
 const RECORDS = 10_000;
 const SLICE = 500;

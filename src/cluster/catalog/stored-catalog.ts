@@ -1,12 +1,12 @@
 // The catalog as the controller partition's broker holds it.
-import type { ReplayedState } from '../../core/broker-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RegistryEntry } from '../../core/registry/types.js';
-import { recordFact } from './catalog.js';
-import type { Fact } from './facts.js';
-import { GENERATION } from './lineage.js';
-import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+import type { ReplayedState } from '../../core/broker-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { RegistryEntry } from '../../core/registry/types.ts';
+import { recordFact } from './catalog.ts';
+import type { Fact } from './facts.ts';
+import { GENERATION } from './lineage.ts';
+import { CHANNEL_KINDS, RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.ts';
 
 /** `generation` is the number of accepted losses of the controller's data. */
 export function* storedFacts(broker: ReplayedState, generation = 0): Generator<Fact> {

@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
-import type { Coordinator } from '../contract.js';
-import { withFeatures } from '../features.js';
-import { NotHere } from '../partitions/partition.js';
-import { Links } from '../remote/links.js';
-import { TermScopedLease } from './term-scoped-lease.js';
+import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.ts';
+import type { Coordinator } from '../contract.ts';
+import { withFeatures } from '../features.ts';
+import { NotHere } from '../partitions/partition.ts';
+import { Links } from '../remote/links.ts';
+import { TermScopedLease } from './term-scoped-lease.ts';
 
 const PATIENTLY = { timeout: 20_000 };
 const PUT = [{ do: 'put', kind: 'k', key: 'x', value: 1 }] as const;

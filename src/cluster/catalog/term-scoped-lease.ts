@@ -1,5 +1,5 @@
 // A term-scoped lease is a catalog lease that needs no renewal and outlasts the leader that granted it. See docs/adr/0083.
-import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.js';
+import type { Coordinator, LeaseTerm, Member, MemberAbout } from '../contract.ts';
 
 /** Identifies a term-scoped lease. A node raises `serial` whenever it gives up its lease. */
 export interface CatalogLeaseId {

@@ -1,15 +1,15 @@
-import type { IdSource } from '../../base/ids.js';
-import { channelName, type ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
-import type { Change } from '../../core/registry/types.js';
-import type { Catalog } from './catalog.js';
-import { chooseSeries, deletionRecord, wasInCatalog, type Series } from './lineage.js';
-import type { Placing } from './placing.js';
-import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.js';
+import type { IdSource } from '../../base/ids.ts';
+import { channelName, type ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../../core/log-types.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.ts';
+import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.ts';
+import type { Change } from '../../core/registry/types.ts';
+import type { Catalog } from './catalog.ts';
+import { chooseSeries, deletionRecord, wasInCatalog, type Series } from './lineage.ts';
+import type { Placing } from './placing.ts';
+import { RECORD_KINDS, type ChannelKind, type ChannelRecord } from './records.ts';
 
 export type ChannelChange = Extract<Change, { channel: ChannelName }> & { do: `${string}-${ChannelKind}` };
 type Creation = Extract<Change, { do: 'create-queue' | 'create-log' }>;

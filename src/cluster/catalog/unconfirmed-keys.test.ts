@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { nextTurn } from '../../base/turn.js';
-import { UnconfirmedKeys } from './unconfirmed-keys.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { UnconfirmedKeys } from './unconfirmed-keys.ts';
 
 function open() {
   const clock = new ManualClock();

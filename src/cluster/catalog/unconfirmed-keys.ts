@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** How long a node collects changes before it asks whether they are confirmed. */
 const ASK_MS = 100;

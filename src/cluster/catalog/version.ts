@@ -1,8 +1,8 @@
 // Nodes compare these digests, so a change to the buckets or the hash needs a new name for `CATALOG_SERVICE`. See
 // docs/adr/0082.
 import { hash } from 'node:crypto';
-import { scoreOf } from '../partitions/assignment.js';
-import { subjectOf, type Fact } from './facts.js';
+import { scoreOf } from '../partitions/assignment.ts';
+import { subjectOf, type Fact } from './facts.ts';
 
 const RECORD_BUCKETS = 4096;
 const CHANNEL_BUCKETS = 1024;

@@ -1,15 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times } from '../../../test/support/cluster/coordinator-rig.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
-import { SimulatedSubjects } from '../../../test/support/simulated/subjects.js';
-import { EPOCH_MS, ProcessClock } from '../../../test/support/simulated/time.js';
-import { silentLog } from '../../base/log.js';
-import { openNatsBus } from '../nats/bus.js';
-import { startCoordinator } from '../nats/coordinator.js';
-import { NodeProblems } from '../problems.js';
-import { ALONE_MS, CLOCK_TOLERANCE_MS, ClockGuard } from './clock-guard.js';
-import { MessageClock } from './message-clock.js';
+import { Rig, times } from '../../../test/support/cluster/coordinator-rig.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.ts';
+import { SimulatedSubjects } from '../../../test/support/simulated/subjects.ts';
+import { EPOCH_MS, ProcessClock } from '../../../test/support/simulated/time.ts';
+import { silentLog } from '../../base/log.ts';
+import { openNatsBus } from '../nats/bus.ts';
+import { startCoordinator } from '../nats/coordinator.ts';
+import { NodeProblems } from '../problems.ts';
+import { ALONE_MS, CLOCK_TOLERANCE_MS, ClockGuard } from './clock-guard.ts';
+import { MessageClock } from './message-clock.ts';
 
 const HOURS = 7_200_000;
 const HEALTHY = { problem: undefined, mayLead: true, expires: true, errorSeconds: 0 };

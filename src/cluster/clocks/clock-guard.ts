@@ -1,10 +1,10 @@
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import type { Bus, Coordinator, MemberAbout } from '../contract.js';
-import type { NodeProblems } from '../problems.js';
-import { ClockSamples, type Offsets } from './clock-samples.js';
-import { JUMP_MS, type MessageClock } from './message-clock.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import type { Bus, Coordinator, MemberAbout } from '../contract.ts';
+import type { NodeProblems } from '../problems.ts';
+import { ClockSamples, type Offsets } from './clock-samples.ts';
+import { JUMP_MS, type MessageClock } from './message-clock.ts';
 
 /** A node whose clock differs from the majority's by more than this leads nothing. */
 export const CLOCK_TOLERANCE_MS = 5_000;

@@ -1,8 +1,8 @@
-import { utf8 } from '../../base/bytes.js';
-import { tryParseObject } from '../../base/json.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Bus, Coordinator, Member, MemberAbout } from '../contract.js';
-import { JUMP_MS, type MessageClock } from './message-clock.js';
+import { utf8 } from '../../base/bytes.ts';
+import { tryParseObject } from '../../base/json.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Bus, Coordinator, Member, MemberAbout } from '../contract.ts';
+import { JUMP_MS, type MessageClock } from './message-clock.ts';
 
 const SERVICE = 'clock';
 /**

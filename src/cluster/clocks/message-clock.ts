@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** A larger change of the machine's clock against the monotonic clock is a jump. */
 export const JUMP_MS = 1_000;

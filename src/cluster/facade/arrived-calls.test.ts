@@ -4,19 +4,19 @@ import {
   LEASE_MS,
   type Held,
   type LeaseCall,
-} from '../../../test/support/cluster/lease-calls.js';
-import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
-import { batchOf, createBatchLog } from '../../../test/support/core/batches.js';
-import { createWindow, lease, RULES, sharingFormat } from '../../../test/support/core/windows.js';
-import { runClockFast } from '../../../test/support/harness/turns.js';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { channelName, type ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { OwnBroker } from '../../core/own-broker.js';
-import { COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
-import type { LeaseToken } from '../../core/queue-types.js';
-import { withFeatures } from '../features.js';
+} from '../../../test/support/cluster/lease-calls.ts';
+import { MemoryCluster, type MemoryNode } from '../../../test/support/cluster/memory-cluster.ts';
+import { batchOf, createBatchLog } from '../../../test/support/core/batches.ts';
+import { createWindow, lease, RULES, sharingFormat } from '../../../test/support/core/windows.ts';
+import { runClockFast } from '../../../test/support/harness/turns.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { channelName, type ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import { COMMITS, useStoreFeature } from '../../core/ports/store-features.ts';
+import type { LeaseToken } from '../../core/queue-types.ts';
+import { withFeatures } from '../features.ts';
 
 const PATIENTLY = { timeout: 15_000, interval: 5 };
 const ACK = { kind: 'ack' } as const;

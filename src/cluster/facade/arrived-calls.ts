@@ -1,9 +1,9 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { LeaseCalls } from '../../core/ports/lease-calls.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { ChannelKind } from '../catalog/records.js';
-import { pause } from '../held-calls.js';
-import { NodePauses, type NodePausesParts } from './node-pauses.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { LeaseCalls } from '../../core/ports/lease-calls.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { ChannelKind } from '../catalog/records.ts';
+import { pause } from '../held-calls.ts';
+import { NodePauses, type NodePausesParts } from './node-pauses.ts';
 
 /** How often a node checks whether it has caught up after a pause. */
 const POLL_MS = 50;

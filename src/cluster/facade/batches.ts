@@ -1,17 +1,17 @@
-import { BrokerError, isOutage } from '../../core/errors.js';
-import type { AppendResult } from '../../core/log-types.js';
-import type { OutgoingMessage } from '../../core/message.js';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import type { AppendResult } from '../../core/log-types.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
 import type {
   LeaseToken,
   SendOptions,
   SendOutcome,
   SettleRequest,
   SettleResult,
-} from '../../core/queue-types.js';
-import type { Dispatcher, Part, Scope } from './dispatcher.js';
-import { notLeader } from '../../core/ports/leadership.js';
-import { asUnknown, type Partition } from '../partitions/partition.js';
-import { BRIEFLY } from './route.js';
+} from '../../core/queue-types.ts';
+import type { Dispatcher, Part, Scope } from './dispatcher.ts';
+import { notLeader } from '../../core/ports/leadership.ts';
+import { asUnknown, type Partition } from '../partitions/partition.ts';
+import { BRIEFLY } from './route.ts';
 
 export const QUEUES: Scope = { kind: 'queue', creates: false };
 export const LOGS: Scope = { kind: 'log', creates: false };

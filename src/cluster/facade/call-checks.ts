@@ -1,14 +1,14 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Leadership } from '../../core/ports/leadership.js';
-import type { Coordinator } from '../contract.js';
-import { announces, type NodeFeature } from '../features.js';
-import { pause, type Patience } from '../held-calls.js';
-import type { Links } from '../remote/links.js';
-import type { ArrivedCalls } from './arrived-calls.js';
-import { CLAIM_WAIT_SHARE } from './reclaims.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Leadership } from '../../core/ports/leadership.ts';
+import type { Coordinator } from '../contract.ts';
+import { announces, type NodeFeature } from '../features.ts';
+import { pause, type Patience } from '../held-calls.ts';
+import type { Links } from '../remote/links.ts';
+import type { ArrivedCalls } from './arrived-calls.ts';
+import { CLAIM_WAIT_SHARE } from './reclaims.ts';
 
 const SERVICE = 'arrived-calls' satisfies NodeFeature;
 /** How often a waiting leader checks the members and its leadership, and asks a member again that it could not reach. */

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
-import { NumberMap } from '../../base/number-map.js';
-import type { CallNumber } from '../../core/call-types.js';
+import { NumberMap } from '../../base/number-map.ts';
+import type { CallNumber } from '../../core/call-types.ts';
 
 /** The size of the random id of this numbering. It is short, because the journal entry of every numbered call stores it. */
 const SESSION_BYTES = 9;

@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
-import type { BatchLogs, BatchWaitRequest } from '../../core/batch-types.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import { callBatches, routedBatches, type BatchMethod } from '../partitions/routed-batches.js';
-import { LOGS, numbered, repeatable } from './batches.js';
-import type { Dispatcher, Scope } from './dispatcher.js';
-import type { ArrivedCalls } from './arrived-calls.js';
+import type { BatchLogs, BatchWaitRequest } from '../../core/batch-types.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import { callBatches, routedBatches, type BatchMethod } from '../partitions/routed-batches.ts';
+import { LOGS, numbered, repeatable } from './batches.ts';
+import type { Dispatcher, Scope } from './dispatcher.ts';
+import type { ArrivedCalls } from './arrived-calls.ts';
 
 const SCOPES: Partial<Record<BatchMethod, Scope>> = {
   append: numbered(LOGS),

@@ -1,25 +1,25 @@
-import type { Clock } from '../../base/clock.js';
-import type { BatchLogs } from '../../core/batch-types.js';
-import type { Alias } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
-import type { LiveTraffic } from '../../core/live/types.js';
-import type * as logs from '../../core/log-types.js';
-import type { OutgoingMessage, Translator } from '../../core/message.js';
-import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { DeadLetterRouter } from '../../core/dead-letter-types.js';
-import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.js';
-import type * as queues from '../../core/queue-types.js';
-import type { Change, RegistryView } from '../../core/registry/types.js';
-import type { Catalog } from '../catalog/catalog.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { ChannelKind } from '../catalog/records.js';
-import type { Extensions } from '../partitions/extensions.js';
-import { LateSubscription } from '../partitions/late-readers.js';
-import type { OwnPartition } from '../partitions/own-partition.js';
-import { ownChannelsOf, routedLocks } from '../partitions/routed-locks.js';
+import type { Clock } from '../../base/clock.ts';
+import type { BatchLogs } from '../../core/batch-types.ts';
+import type { Alias } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Commit, CommitResult, ParkedRequest } from '../../core/commit-types.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { LiveTraffic } from '../../core/live/types.ts';
+import type * as logs from '../../core/log-types.ts';
+import type { OutgoingMessage, Translator } from '../../core/message.ts';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { DeadLetterRouter } from '../../core/dead-letter-types.ts';
+import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.ts';
+import type * as queues from '../../core/queue-types.ts';
+import type { Change, RegistryView } from '../../core/registry/types.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { ChannelKind } from '../catalog/records.ts';
+import type { Extensions } from '../partitions/extensions.ts';
+import { LateSubscription } from '../partitions/late-readers.ts';
+import type { OwnPartition } from '../partitions/own-partition.ts';
+import { ownChannelsOf, routedLocks } from '../partitions/routed-locks.ts';
 import {
   append,
   LOGS,
@@ -29,24 +29,24 @@ import {
   repeatable,
   send,
   settle,
-} from './batches.js';
-import { clusterBatches } from './cluster-batches.js';
-import { commitInPartition } from './cluster-commits.js';
-import { Counts } from './counts.js';
-import { Dispatcher, type Scope } from './dispatcher.js';
-import { deleteInPhases, dependsOnMessages } from './phased-deletion.js';
-import { BRIEFLY, type Call, type Routes } from './route.js';
-import { ChannelCalls, type ChannelCall, type ChannelCallName } from '../../core/channel-calls.js';
-import type { OwnBroker } from '../../core/own-broker.js';
-import { TrackedLocks } from '../partitions/tracked-locks.js';
-import { Holdings } from './holdings.js';
-import { RepeatedRelease } from './repeated-release.js';
-import { ClusterConsumers } from './cluster-consumers.js';
-import type { Coordinator } from '../contract.js';
-import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
-import { whileStopping } from '../../core/lease-ends.js';
-import type { Log } from '../../base/log.js';
-import { ArrivedCalls } from './arrived-calls.js';
+} from './batches.ts';
+import { clusterBatches } from './cluster-batches.ts';
+import { commitInPartition } from './cluster-commits.ts';
+import { Counts } from './counts.ts';
+import { Dispatcher, type Scope } from './dispatcher.ts';
+import { deleteInPhases, dependsOnMessages } from './phased-deletion.ts';
+import { BRIEFLY, type Call, type Routes } from './route.ts';
+import { ChannelCalls, type ChannelCall, type ChannelCallName } from '../../core/channel-calls.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import { TrackedLocks } from '../partitions/tracked-locks.ts';
+import { Holdings } from './holdings.ts';
+import { RepeatedRelease } from './repeated-release.ts';
+import { ClusterConsumers } from './cluster-consumers.ts';
+import type { Coordinator } from '../contract.ts';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.ts';
+import { whileStopping } from '../../core/lease-ends.ts';
+import type { Log } from '../../base/log.ts';
+import { ArrivedCalls } from './arrived-calls.ts';
 
 /** How these calls are routed. Every other call is routed as a repeatable call on a queue. */
 const SCOPES: Partial<Record<ChannelCallName, Scope>> = {

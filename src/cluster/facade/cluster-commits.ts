@@ -1,11 +1,11 @@
-import type { Commit, CommitResult } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
-import { requireFeatureInUse, COMMITS } from '../../core/ports/store-features.js';
-import type { LeaseToken } from '../../core/queue-types.js';
-import type { Catalog } from '../catalog/catalog.js';
-import { ownChannelsOf } from '../partitions/routed-locks.js';
-import { numbered, QUEUES } from './batches.js';
-import type { Dispatcher } from './dispatcher.js';
+import type { Commit, CommitResult } from '../../core/commit-types.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { requireFeatureInUse, COMMITS } from '../../core/ports/store-features.ts';
+import type { LeaseToken } from '../../core/queue-types.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import { ownChannelsOf } from '../partitions/routed-locks.ts';
+import { numbered, QUEUES } from './batches.ts';
+import type { Dispatcher } from './dispatcher.ts';
 
 /** Implements `Broker.commit` in the partition of its settlements, cancellations and states, or else in that of its first send. */
 export async function commitInPartition(

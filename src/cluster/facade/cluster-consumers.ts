@@ -1,16 +1,16 @@
-import type { Clock } from '../../base/clock.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
-import type { Catalog } from '../catalog/catalog.js';
-import type { ChannelRecord } from '../catalog/records.js';
-import type { Coordinator, Member } from '../contract.js';
-import { pause } from '../held-calls.js';
-import { LateConsumer } from '../partitions/late-readers.js';
-import { NotHere } from '../partitions/partition.js';
-import { KeptPlace } from './kept-place.js';
-import type { Holdings } from './holdings.js';
-import type { Call } from './route.js';
+import type { Clock } from '../../base/clock.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { ChannelRecord } from '../catalog/records.ts';
+import type { Coordinator, Member } from '../contract.ts';
+import { pause } from '../held-calls.ts';
+import { LateConsumer } from '../partitions/late-readers.ts';
+import { NotHere } from '../partitions/partition.ts';
+import { KeptPlace } from './kept-place.ts';
+import type { Holdings } from './holdings.ts';
+import type { Call } from './route.ts';
 
 /** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
 const CONSUME_RETRY_MS = 100;

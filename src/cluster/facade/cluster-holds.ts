@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
-import { notLeader } from '../../core/ports/leadership.js';
-import type { Placement } from '../../core/ports/placement.js';
-import type { HeldNames } from '../catalog/held-names.js';
-import type { Coordinator } from '../contract.js';
-import type { OwnPartitions } from './cluster-broker.js';
-import { OUTBOX_SEARCH, type OutboxSearch } from './services.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
+import { notLeader } from '../../core/ports/leadership.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import type { HeldNames } from '../catalog/held-names.ts';
+import type { Coordinator } from '../contract.ts';
+import type { OwnPartitions } from './cluster-broker.ts';
+import { OUTBOX_SEARCH, type OutboxSearch } from './services.ts';
 
 export interface ClusterHoldsParts {
   readonly coordinator: Pick<Coordinator, 'self'>;

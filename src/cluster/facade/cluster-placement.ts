@@ -1,31 +1,31 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import {
   ON_CONTROLLER,
   type NodeStream,
   type Placement,
   type RoutingTarget,
   type TargetHandlers,
-} from '../../core/ports/placement.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { Bus, Member } from '../contract.js';
-import { pause, waitLeftMs, type Patience } from '../held-calls.js';
-import { NotHere } from '../partitions/partition.js';
-import type { Links } from '../remote/links.js';
-import type { ClusterBroker } from './cluster-broker.js';
-import type { Routes } from './route.js';
-import type { IdSource } from '../../base/ids.js';
-import { MOVE_KIND } from '../keyed/keys.js';
-import { PartitionStores } from '../keyed/partition-stores.js';
-import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
-import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.js';
-import type { PartitionStore } from '../../core/ports/partition-state.js';
-import type { HolderChecks } from '../holder-checks.js';
-import { UnwantedAnswers } from './unwanted-answers.js';
-import type { LeaseCalls } from '../../core/ports/lease-calls.js';
+} from '../../core/ports/placement.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { Bus, Member } from '../contract.ts';
+import { pause, waitLeftMs, type Patience } from '../held-calls.ts';
+import { NotHere } from '../partitions/partition.ts';
+import type { Links } from '../remote/links.ts';
+import type { ClusterBroker } from './cluster-broker.ts';
+import type { Routes } from './route.ts';
+import type { IdSource } from '../../base/ids.ts';
+import { MOVE_KIND } from '../keyed/keys.ts';
+import { PartitionStores } from '../keyed/partition-stores.ts';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
+import { clusterHolds, type ClusterHoldsParts } from './cluster-holds.ts';
+import type { PartitionStore } from '../../core/ports/partition-state.ts';
+import type { HolderChecks } from '../holder-checks.ts';
+import { UnwantedAnswers } from './unwanted-answers.ts';
+import type { LeaseCalls } from '../../core/ports/lease-calls.ts';
 
 const SERVICE = 'site';
 /** Pause before a leader that could not serve a routing target yet is asked again. */

@@ -1,11 +1,11 @@
-import { LinkedMap } from '../../base/linked-map.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { LogStats } from '../../core/log-types.js';
-import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.js';
-import type { OwnPartition } from '../partitions/own-partition.js';
-import { BRIEFLY, REPEATABLE, type CallOptions, type Routes } from './route.js';
+import { LinkedMap } from '../../base/linked-map.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { LogStats } from '../../core/log-types.ts';
+import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import { CHANNEL_KINDS, type ChannelKind } from '../catalog/records.ts';
+import type { OwnPartition } from '../partitions/own-partition.ts';
+import { BRIEFLY, REPEATABLE, type CallOptions, type Routes } from './route.ts';
 
 /** The most message groups of other nodes whose stats are cached. The oldest are evicted first. */
 const GROUPS_MAX = 50_000;

@@ -1,13 +1,13 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { ChannelKind } from '../catalog/records.js';
-import { HeldCalls, type Patience } from '../held-calls.js';
-import type { Partition } from '../partitions/partition.js';
-import type { Holdings } from './holdings.js';
-import type { Call, CallOptions, Routes } from './route.js';
-import type { CallNumber } from '../../core/call-types.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { ChannelKind } from '../catalog/records.ts';
+import { HeldCalls, type Patience } from '../held-calls.ts';
+import type { Partition } from '../partitions/partition.ts';
+import type { Holdings } from './holdings.ts';
+import type { Call, CallOptions, Routes } from './route.ts';
+import type { CallNumber } from '../../core/call-types.ts';
 
 const CREATE_RETRY_MS = 20;
 

@@ -6,10 +6,10 @@ import {
   PATIENTLY,
   start,
   texts,
-} from '../../../test/support/cluster/gateway-client.js';
-import { BrokerError } from '../../core/errors.js';
-import { EARLY_ENTRY_BYTES_MAX } from '../../core/queue/enqueue/early-entries.js';
-import type { Delivery, DispatchMode, Settlement } from '../../core/queue-types.js';
+} from '../../../test/support/cluster/gateway-client.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { EARLY_ENTRY_BYTES_MAX } from '../../core/queue/enqueue/early-entries.ts';
+import type { Delivery, DispatchMode, Settlement } from '../../core/queue-types.ts';
 
 const EARLY = { early: true };
 const LEASE: DispatchMode = { kind: 'lease', leaseMs: 0 };

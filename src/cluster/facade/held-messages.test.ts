@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { passTime } from '../../../test/support/harness/finish.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import { type NodeStream } from '../../core/ports/placement.js';
-import type { Delivery } from '../../core/queue-types.js';
-import { MemoryJournal } from '../../journal/memory/memory-journal.js';
+import { passTime } from '../../../test/support/harness/finish.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import { type NodeStream } from '../../core/ports/placement.ts';
+import type { Delivery } from '../../core/queue-types.ts';
+import { MemoryJournal } from '../../journal/memory/memory-journal.ts';
 import {
   ACK,
   channel,
@@ -13,7 +13,7 @@ import {
   texts,
   WAIT_MS,
   type World,
-} from '../../../test/support/cluster/gateway-client.js';
+} from '../../../test/support/cluster/gateway-client.ts';
 
 describe('a lease with a deadline', () => {
   it('holds although the crashed leader has not stored it', async () => {

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.js';
-import { deferred } from '../../base/deferred.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.js';
-import { OwnPartition } from '../partitions/own-partition.js';
-import { ServedConsumer } from '../remote/served-consumer.js';
-import { ServedPartition } from '../remote/served-partition.js';
-import { batchOf } from '../../../test/support/core/batches.js';
-import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../test/support/core/windows.js';
+import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.ts';
+import { OwnPartition } from '../partitions/own-partition.ts';
+import { ServedConsumer } from '../remote/served-consumer.ts';
+import { ServedPartition } from '../remote/served-partition.ts';
+import { batchOf } from '../../../test/support/core/batches.ts';
+import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../test/support/core/windows.ts';
 
 const channel = 'jobs' as ChannelName;
 const FAILED = 'failed' as ChannelName;

@@ -1,17 +1,17 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { NumberMap } from '../../base/number-map.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
-import type { GroupLock } from '../../core/lock-types.js';
-import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
-import type { EarlyEntry, ReclaimedLease } from '../../core/reclaim-types.js';
-import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.js';
-import { REPEATABLE, type Routes } from './route.js';
-import { LockedLeases, type LockedLeasesParts } from './locked-leases.js';
-import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.js';
-import { SeenLeaders } from './seen-leaders.js';
-import type { Coordinator } from '../contract.js';
-import type { ArrivedCalls } from './arrived-calls.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import type { GroupLock } from '../../core/lock-types.ts';
+import type { Delivery, LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.ts';
+import type { EarlyEntry, ReclaimedLease } from '../../core/reclaim-types.ts';
+import { asUnknown, type Claim, type ClaimAnswer, type Partition } from '../partitions/partition.ts';
+import { REPEATABLE, type Routes } from './route.ts';
+import { LockedLeases, type LockedLeasesParts } from './locked-leases.ts';
+import { LostLeases, type Ending, type LostLeasesParts } from './lost-leases.ts';
+import { SeenLeaders } from './seen-leaders.ts';
+import type { Coordinator } from '../contract.ts';
+import type { ArrivedCalls } from './arrived-calls.ts';
 
 /** How long a node waits before it asks a leader to confirm that its settlements are stored, or attaches again after a broken link. */
 const CONFIRM_AFTER_MS = 250;

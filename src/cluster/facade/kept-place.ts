@@ -1,7 +1,7 @@
-import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
-import type { Coordinator } from '../contract.js';
-import type { ConsumerPlace, Partition } from '../partitions/partition.js';
-import { UNCERTAIN_RANK } from '../partitions/take-over.js';
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.ts';
+import type { Coordinator } from '../contract.ts';
+import type { ConsumerPlace, Partition } from '../partitions/partition.ts';
+import { UNCERTAIN_RANK } from '../partitions/take-over.ts';
 
 /**
  * Keeps one consumer's place in the order of its queue's consumers, from one leader to the next. The place is certain only

@@ -1,9 +1,9 @@
-import type { Clock } from '../../base/clock.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { GroupLock } from '../../core/lock-types.js';
-import type { Delivery, LeaseToken } from '../../core/queue-types.js';
-import type { Catalog } from '../catalog/catalog.js';
-import type { TrackedLocks } from '../partitions/tracked-locks.js';
+import type { Clock } from '../../base/clock.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { GroupLock } from '../../core/lock-types.ts';
+import type { Delivery, LeaseToken } from '../../core/queue-types.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import type { TrackedLocks } from '../partitions/tracked-locks.ts';
 
 /** The number of tracked leases at which those whose locks have ended are first pruned. */
 const LEASES_UNCHECKED_MAX = 16_384;

@@ -1,9 +1,9 @@
-import { LinkedMap } from '../../base/linked-map.js';
-import type { Log } from '../../base/log.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { LeaseToken, Settlement } from '../../core/queue-types.js';
-import type { Catalog } from '../catalog/catalog.js';
+import { LinkedMap } from '../../base/linked-map.ts';
+import type { Log } from '../../base/log.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { LeaseToken, Settlement } from '../../core/queue-types.ts';
+import type { Catalog } from '../catalog/catalog.ts';
 
 /** The most lost leases whose settlements are answered with an error. The oldest are forgotten first. */
 const LOST_LEASES_MAX = 100_000;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { NodePauses } from './node-pauses.js';
+import { ManualClock } from '../../base/clock.ts';
+import { NodePauses } from './node-pauses.ts';
 
 function start() {
   const timers = new ManualClock(0);

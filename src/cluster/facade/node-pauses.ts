@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../base/clock.js';
+import type { Clock, Timer } from '../../base/clock.ts';
 
 /** How often a node notes that it is running. */
 const TICK_MS = 100;

@@ -1,13 +1,13 @@
 // Deletes channels under a condition that holds in the whole cluster. See docs/adr/0092.
-import type { BrokerView } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { isEmptyFor, waitingIn } from '../../core/queue-state.js';
-import { notIdle } from '../../core/registry/conflicts.js';
-import type { Change, Deletion } from '../../core/registry/types.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
+import type { BrokerView } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { isEmptyFor, waitingIn } from '../../core/queue-state.ts';
+import { notIdle } from '../../core/registry/conflicts.ts';
+import type { Change, Deletion } from '../../core/registry/types.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
 
 export interface PhasedDeletionParts {
   readonly access: Pick<CatalogAccess, 'catalog' | 'change'>;

@@ -1,15 +1,15 @@
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Coordinator } from '../contract.js';
-import { CONSUMER_RETURN_MS } from '../partitions/partition.js';
-import { pause, type Patience } from '../held-calls.js';
-import type { Links } from '../remote/links.js';
-import { readValue, writeValue } from '../remote/values.js';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ClusterConsumers } from './cluster-consumers.js';
-import type { Holdings } from './holdings.js';
-import type { Routes } from './route.js';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Coordinator } from '../contract.ts';
+import { CONSUMER_RETURN_MS } from '../partitions/partition.ts';
+import { pause, type Patience } from '../held-calls.ts';
+import type { Links } from '../remote/links.ts';
+import { readValue, writeValue } from '../remote/values.ts';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ClusterConsumers } from './cluster-consumers.ts';
+import type { Holdings } from './holdings.ts';
+import type { Routes } from './route.ts';
 
 const SERVICE = 'reclaim';
 /** How often a node checks whether its consumers have reached the new leader. */

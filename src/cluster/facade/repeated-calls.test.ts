@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { passTime } from '../../../test/support/harness/finish.js';
-import { NO_PRODUCER } from '../../core/batch-types.js';
-import { channelName } from '../../core/channel-name.js';
-import { BrokerError, NOT_ADMITTED, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import { CONTROLLER_FENCE, ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.js';
-import type { Delivery } from '../../core/queue-types.js';
-import { Admission } from '../../core/queue/enqueue/admission.js';
-import { Balancer } from '../partitions/balancer.js';
-import { batchOf } from '../../../test/support/core/batches.js';
+import { passTime } from '../../../test/support/harness/finish.ts';
+import { NO_PRODUCER } from '../../core/batch-types.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { BrokerError, NOT_ADMITTED, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import { CONTROLLER_FENCE, ON_CONTROLLER, type NodeStream } from '../../core/ports/placement.ts';
+import type { Delivery } from '../../core/queue-types.ts';
+import { Admission } from '../../core/queue/enqueue/admission.ts';
+import { Balancer } from '../partitions/balancer.ts';
+import { batchOf } from '../../../test/support/core/batches.ts';
 import {
   createWindow,
   deadOffsets,
@@ -15,7 +15,7 @@ import {
   settle,
   sharingFormat,
   WINDOW,
-} from '../../../test/support/core/windows.js';
+} from '../../../test/support/core/windows.ts';
 import {
   ACK,
   BATCHES,
@@ -28,7 +28,7 @@ import {
   texts,
   WAIT_MS,
   type World,
-} from '../../../test/support/cluster/gateway-client.js';
+} from '../../../test/support/cluster/gateway-client.ts';
 
 const TWO_RECORDS = {
   kind: 'records',

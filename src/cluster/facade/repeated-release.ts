@@ -1,5 +1,5 @@
-import type { LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.js';
-import type { Partition } from '../partitions/partition.js';
+import type { LeaseToken, SettleRequest, SettleResult } from '../../core/queue-types.ts';
+import type { Partition } from '../partitions/partition.ts';
 
 /**
  * Reports a release as accepted if it had to be repeated at another leader or on another link, even if the repeat was

@@ -1,15 +1,15 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { LocalBus } from '../../../test/support/cluster/local-bus.js';
-import { LocalCoordinator } from '../../../test/support/cluster/local-coordinator.js';
-import { shuttingDown } from '../../core/errors.js';
-import type { OwnPartition } from '../partitions/own-partition.js';
-import { NotHere } from '../partitions/partition.js';
-import { Links } from '../remote/links.js';
-import { Routes } from './route.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { LocalBus } from '../../../test/support/cluster/local-bus.ts';
+import { LocalCoordinator } from '../../../test/support/cluster/local-coordinator.ts';
+import { shuttingDown } from '../../core/errors.ts';
+import type { OwnPartition } from '../partitions/own-partition.ts';
+import { NotHere } from '../partitions/partition.ts';
+import { Links } from '../remote/links.ts';
+import { Routes } from './route.ts';
 
 function setUp() {
   const partition = (): OwnPartition =>

@@ -1,7 +1,7 @@
-import type { Log } from '../../base/log.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
-import type { Translators } from '../../core/message-codec.js';
-import type { Coordinator, Member } from '../contract.js';
+import type { Log } from '../../base/log.ts';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import type { Translators } from '../../core/message-codec.ts';
+import type { Coordinator, Member } from '../contract.ts';
 import {
   BRIEF_WAIT_MS,
   HeldCalls,
@@ -9,14 +9,14 @@ import {
   waitLeftMs,
   type Patience,
   type WaitOptions,
-} from '../held-calls.js';
-import type { OwnPartition } from '../partitions/own-partition.js';
-import { asUnknown, isInDoubt, NotHere, type Partition } from '../partitions/partition.js';
-import { blockedOf, reportOf } from '../partitions/reports.js';
-import type { Links } from '../remote/links.js';
-import { attachPartition } from '../remote/remote-partition.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { CallNumbers } from './call-numbers.js';
+} from '../held-calls.ts';
+import type { OwnPartition } from '../partitions/own-partition.ts';
+import { asUnknown, isInDoubt, NotHere, type Partition } from '../partitions/partition.ts';
+import { blockedOf, reportOf } from '../partitions/reports.ts';
+import type { Links } from '../remote/links.ts';
+import { attachPartition } from '../remote/remote-partition.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { CallNumbers } from './call-numbers.ts';
 
 /** Pause between two attempts to find a partition's leader. */
 const POLL_MS = 20;

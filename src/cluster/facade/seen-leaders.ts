@@ -1,5 +1,5 @@
-import type { Member } from '../contract.js';
-import { reportOf } from '../partitions/reports.js';
+import type { Member } from '../contract.ts';
+import { reportOf } from '../partitions/reports.ts';
 
 /** Remembers which leaders the other members have reported, so that a returning node can tell that it has missed one. */
 export class SeenLeaders {

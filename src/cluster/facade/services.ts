@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { FLAG, json } from '../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../core/ports/services.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { FLAG, json } from '../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../core/ports/services.ts';
 
 export interface OutboxSearch {
   readonly partition: number;

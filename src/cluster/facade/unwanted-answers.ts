@@ -1,9 +1,9 @@
-import { utf8 } from '../../base/bytes.js';
-import { LinkedMap } from '../../base/linked-map.js';
-import type { LeaseHolder } from '../../core/reclaim-types.js';
-import type { Member } from '../contract.js';
-import type { HolderChecks } from '../holder-checks.js';
-import type { Links } from '../remote/links.js';
+import { utf8 } from '../../base/bytes.ts';
+import { LinkedMap } from '../../base/linked-map.ts';
+import type { LeaseHolder } from '../../core/reclaim-types.ts';
+import type { Member } from '../contract.ts';
+import type { HolderChecks } from '../holder-checks.ts';
+import type { Links } from '../remote/links.ts';
 
 const SERVICE = 'site.unwanted';
 /**

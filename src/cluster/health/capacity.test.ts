@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CapacityReader } from './capacity.js';
+import { CapacityReader } from './capacity.ts';
 
 function create(holders = ['a', 'b', 'c']) {
   const world = { nowMs: 0, usedBytes: 0, probedBytes: 1000 };

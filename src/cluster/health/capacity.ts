@@ -1,6 +1,6 @@
-import { storageOf, type AccountInfo } from '../nats/account-limits.js';
-import { PROBE_REPLICAS } from './capacity-probe.js';
-import type { ServersReading } from './servers.js';
+import { storageOf, type AccountInfo } from '../nats/account-limits.ts';
+import { PROBE_REPLICAS } from './capacity-probe.ts';
+import type { ServersReading } from './servers.ts';
 
 /** The servers tell JetStream's leader their usage at least this often, so a probe's answer may be this old. */
 const PROBE_AGE_MS_MAX = 30_000;

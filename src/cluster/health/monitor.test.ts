@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import type { MemberAbout } from '../contract.js';
-import { HealthMonitor } from './monitor.js';
-import { NatsStorage } from './storage.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { MemberAbout } from '../contract.ts';
+import { HealthMonitor } from './monitor.ts';
+import { NatsStorage } from './storage.ts';
 
 const SERVERS = ['a', 'b', 'c'];
 const HEALTHY = {

@@ -1,12 +1,12 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Member } from '../contract.js';
-import { natsReasons, serversOf, syncReasons, type NatsReading, type ServerHealth } from './nats-reasons.js';
-import { nodeReasons } from './node-reasons.js';
-import { answerOf, no, unknown, type Reason } from './reason.js';
-import { isInSync, type StreamReading } from './replicas.js';
-import type { ServersReading } from './servers.js';
-import type { NatsStorage } from './storage.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Member } from '../contract.ts';
+import { natsReasons, serversOf, syncReasons, type NatsReading, type ServerHealth } from './nats-reasons.ts';
+import { nodeReasons } from './node-reasons.ts';
+import { answerOf, no, unknown, type Reason } from './reason.ts';
+import { isInSync, type StreamReading } from './replicas.ts';
+import type { ServersReading } from './servers.ts';
+import type { NatsStorage } from './storage.ts';
 
 /**
  * The interval between readings of a healthy cluster that nobody watches. It is long, because a reading costs one request

@@ -1,6 +1,6 @@
-import { listSome, no, unknown, type Reason } from './reason.js';
-import type { ReplicaReading, StreamReading } from './replicas.js';
-import type { ServersReading } from './servers.js';
+import { listSome, no, unknown, type Reason } from './reason.ts';
+import type { ReplicaReading, StreamReading } from './replicas.ts';
+import type { ServersReading } from './servers.ts';
 
 const RISK = 'a power failure of even one NATS server can lose confirmed messages';
 

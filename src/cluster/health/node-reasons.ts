@@ -1,8 +1,8 @@
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { Member } from '../contract.js';
-import { controllerReportOf, reportOf } from '../partitions/reports.js';
-import { problemsOf } from '../problems.js';
-import { listSome, no, type Reason } from './reason.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { Member } from '../contract.ts';
+import { controllerReportOf, reportOf } from '../partitions/reports.ts';
+import { problemsOf } from '../problems.ts';
+import { listSome, no, type Reason } from './reason.ts';
 
 /** Characters of a member's id that tell it from the others. */
 const SHORT_ID = 8;

@@ -1,7 +1,7 @@
-import type { Member } from '../contract.js';
-import { isEnoughFor, partitionsFor } from '../partitions/counts.js';
-import { reportOf } from '../partitions/reports.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import type { Member } from '../contract.ts';
+import { isEnoughFor, partitionsFor } from '../partitions/counts.ts';
+import { reportOf } from '../partitions/reports.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 
 export interface NodesWithoutWork {
   readonly nodes: string[];

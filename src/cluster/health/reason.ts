@@ -1,4 +1,4 @@
-import type { Problem } from '../problems.js';
+import type { Problem } from '../problems.ts';
 
 /** The most names that one message lists. */
 const LISTED_MAX = 3;

@@ -1,7 +1,7 @@
 import type { PeerInfo, StreamConfig, StreamInfo } from '@nats-io/jetstream';
 import { describe, expect, it } from 'vitest';
-import { readStream } from './replicas.js';
-import { unsafeSettings } from './stream-settings.js';
+import { readStream } from './replicas.ts';
+import { unsafeSettings } from './stream-settings.ts';
 
 /** Checks a stream from time 0. `peerAt` gives its only follower at a time in milliseconds. */
 function check(peerAt: (ms: number) => Partial<PeerInfo>, { writesPerMs = 0, replicas = 2 } = {}) {

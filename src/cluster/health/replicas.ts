@@ -1,6 +1,6 @@
 // Finds out from a stream's leader whether each replica is alive and up to date.
 import { JetStreamApiCodes, JetStreamApiError, type PeerInfo, type StreamInfo } from '@nats-io/jetstream';
-import { unsafeSettings } from './stream-settings.js';
+import { unsafeSettings } from './stream-settings.ts';
 
 /** A little more than the second between the heartbeats of a stream's leader. */
 const ROUND_PAUSE_MS = 1_100;

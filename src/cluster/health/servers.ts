@@ -1,7 +1,7 @@
 // Reads what an ordinary NATS account cannot ask for: each server's storage and `sync_interval`. See docs/adr/0073.
 import type { NatsConnection } from '@nats-io/transport-node';
 import * as v from 'valibot';
-import { tryParseJson } from '../../base/json.js';
+import { tryParseJson } from '../../base/json.ts';
 
 const ANSWER_TIMEOUT_MS = 2_000;
 

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Capacity } from './capacity.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Capacity } from './capacity.ts';
 
 const IDLE_POLL_MS = 15_000;
 const LOW_POLL_MS = 1_000;

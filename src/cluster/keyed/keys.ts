@@ -1,7 +1,7 @@
-import type { KeyedKind } from '../../core/ports/partition-state.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import { scoreOf } from '../partitions/assignment.js';
+import type { KeyedKind } from '../../core/ports/partition-state.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import { scoreOf } from '../partitions/assignment.ts';
 
 /** The number of partitions with which the cluster got store format 13. Those that are added later get no keys. */
 export const KEY_SPACE = { kind: 'cluster.keys', key: 'partitions' } as const;

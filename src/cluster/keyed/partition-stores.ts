@@ -1,11 +1,11 @@
-import { notLeader } from '../../core/ports/leadership.js';
-import type { KeyedState, PartitionRecords, PartitionStore } from '../../core/ports/partition-state.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { OwnedRegistry } from '../../core/registry/owned-registry.js';
-import type { Opened } from '../partitions/replica.js';
-import { keySpaceOf } from './keys.js';
-import { StateHost, type StateHostParts } from './state-host.js';
-import { asUnknown, isInDoubt } from '../partitions/partition.js';
+import { notLeader } from '../../core/ports/leadership.ts';
+import type { KeyedState, PartitionRecords, PartitionStore } from '../../core/ports/partition-state.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { OwnedRegistry } from '../../core/registry/owned-registry.ts';
+import type { Opened } from '../partitions/replica.ts';
+import { keySpaceOf } from './keys.ts';
+import { StateHost, type StateHostParts } from './state-host.ts';
+import { asUnknown, isInDoubt } from '../partitions/partition.ts';
 
 interface PartitionStoresParts extends StateHostParts {
   readonly own: { get(partition: number): Opened | undefined };

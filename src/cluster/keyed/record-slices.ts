@@ -1,7 +1,7 @@
-import { nextTurn } from '../../base/turn.js';
-import type { KeyedKind } from '../../core/ports/partition-state.js';
-import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
-import { routingKeyOf } from './keys.js';
+import { nextTurn } from '../../base/turn.ts';
+import type { KeyedKind } from '../../core/ports/partition-state.ts';
+import type { RegistryEntry, RegistryView } from '../../core/registry/types.ts';
+import { routingKeyOf } from './keys.ts';
 
 /** A slice takes no further record once its values have this many characters. */
 const SLICE_CHARS_MAX = 256 * 1024;

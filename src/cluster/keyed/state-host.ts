@@ -1,20 +1,20 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { notLeader } from '../../core/ports/leadership.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { notLeader } from '../../core/ports/leadership.ts';
 import type {
   KeyedState,
   PartitionRecords,
   PartitionStore,
   RecordChange,
-} from '../../core/ports/partition-state.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import { pause } from '../held-calls.js';
-import { MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.js';
-import { recordSlices, type Selection } from './record-slices.js';
+} from '../../core/ports/partition-state.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { RegistryEntry, RegistryView } from '../../core/registry/types.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import { pause } from '../held-calls.ts';
+import { MOVE_KIND, moveIn, partitionOfKey, type Move } from './keys.ts';
+import { recordSlices, type Selection } from './record-slices.ts';
 
 const RETRY_MS = 200;
 /** The attempt whose failure is logged. Earlier failures are expected during a change of leader. */

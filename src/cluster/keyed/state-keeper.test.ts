@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster, type MemoryClusterOptions } from '../../../test/support/cluster/memory-cluster.js';
-import type { PartitionStore, RecordChange } from '../../core/ports/partition-state.js';
-import { MOVE_KIND } from './keys.js';
+import { MemoryCluster, type MemoryClusterOptions } from '../../../test/support/cluster/memory-cluster.ts';
+import type { PartitionStore, RecordChange } from '../../core/ports/partition-state.ts';
+import { MOVE_KIND } from './keys.ts';
 
 const KIND = 'test.position';
 const OWNERS = ['', 'a', 'a.', 'a/b', 'a%2Fb', 'a0', 'b', 'c', 'd', 'é'];

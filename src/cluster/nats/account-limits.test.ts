@@ -5,7 +5,7 @@ import {
   storageOf,
   type AccountTier,
   type ClusterNeeds,
-} from './account-limits.js';
+} from './account-limits.ts';
 
 const MIB = 1 << 20;
 

@@ -1,5 +1,5 @@
 // Compares what a cluster needs with the JetStream limits of its NATS account, so that a node is refused at start and not later.
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.ts';
 
 /** The size limit of the key-value bucket in an account that requires one. It holds one small record for each node and partition. */
 export const BUCKET_BYTES = 8 << 20;

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Frame } from './frames.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Frame } from './frames.ts';
 
 /** The error for a gap in the frames, which means that a NATS connection between the two nodes broke. */
 export function partLost(): BrokerError {

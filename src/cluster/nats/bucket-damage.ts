@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { NodeProblems } from '../problems.js';
-import type { LeaseBucket } from './bucket.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { NodeProblems } from '../problems.ts';
+import type { LeaseBucket } from './bucket.ts';
 
 /** The pause before each check. A server that was only behind has caught up by then. */
 const CHECK_MS = 10_000;

@@ -2,8 +2,8 @@
 import { JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
 import type { KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
 
 /** JetStream's code for "maximum consumers limit reached". */
 const CONSUMER_LIMIT = 10026;

@@ -1,7 +1,7 @@
 import { JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it } from 'vitest';
-import { leadershipKey, nameInLeadershipKey, leadershipRecordOf, isConflict, heartbeatOf } from './bucket.js';
+import { leadershipKey, nameInLeadershipKey, leadershipRecordOf, isConflict, heartbeatOf } from './bucket.ts';
 
 const entry = (text: string, operation = 'PUT'): KvEntry => ({ operation, string: () => text }) as KvEntry;
 

@@ -2,7 +2,7 @@
 // heartbeat. `claims.{name}` names the leader of a partition, and is written when leadership is acquired or released.
 import { JetStreamApiCodes, JetStreamApiError } from '@nats-io/jetstream';
 import type { KV, KvEntry } from '@nats-io/kv';
-import type { MemberAbout } from '../contract.js';
+import type { MemberAbout } from '../contract.ts';
 
 /** The KV operations that node leases and leadership need. */
 export type LeaseBucket = Pick<KV, 'get' | 'create' | 'update' | 'delete' | 'watch'>;

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import { BusCalls } from './bus-calls.js';
-import { FrameSender } from './frame-sender.js';
-import { decodeFrame } from './frames.js';
-import type { Subjects } from './subjects.js';
+import { ManualClock } from '../../base/clock.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import { BusCalls } from './bus-calls.ts';
+import { FrameSender } from './frame-sender.ts';
+import { decodeFrame } from './frames.ts';
+import type { Subjects } from './subjects.ts';
 
 it('lets no request overtake a large one for the same node and service', async () => {
   const completed: number[] = [];

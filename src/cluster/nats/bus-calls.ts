@@ -1,12 +1,12 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { NumberMap } from '../../base/number-map.js';
-import { BrokerError, TooLarge } from '../../core/errors.js';
-import type { BusHandlers, Member } from '../contract.js';
-import { Assemblies, Assembly, partLost } from './assembly.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import type { FrameSender } from './frame-sender.js';
-import { FrameKind, type Frame } from './frames.js';
-import { missingService } from '../features.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import { BrokerError, TooLarge } from '../../core/errors.ts';
+import type { BusHandlers, Member } from '../contract.ts';
+import { Assemblies, Assembly, partLost } from './assembly.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import type { FrameSender } from './frame-sender.ts';
+import { FrameKind, type Frame } from './frames.ts';
+import { missingService } from '../features.ts';
 
 interface Call {
   readonly reply: Assembly;

@@ -1,11 +1,11 @@
 import type { Msg, NatsConnection } from '@nats-io/transport-node';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../../core/errors.js';
-import { dialServer, isConnectionLimit, NATS_CONNECTION_LIMITS, type NatsIdentity } from './connection.js';
-import { knownServers } from './server-pool.js';
-import type { SubjectListener, Subjects } from './subjects.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { dialServer, isConnectionLimit, NATS_CONNECTION_LIMITS, type NatsIdentity } from './connection.ts';
+import { knownServers } from './server-pool.ts';
+import type { SubjectListener, Subjects } from './subjects.ts';
 
 /** After this many failed attempts in a row, the main connection leaves its server too: a node that keeps its lease must be reachable. */
 const FAILED_DIALS_MAX = 5;

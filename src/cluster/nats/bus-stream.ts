@@ -1,8 +1,8 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { WriterPool } from '../../base/writer-pool.js';
-import { BrokerError } from '../../core/errors.js';
-import type { BusStream } from '../contract.js';
+import type { ByteWriter } from '../../base/bytes.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { WriterPool } from '../../base/writer-pool.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { BusStream } from '../contract.ts';
 
 /** How many bytes one end may send beyond what the other end has read. */
 export const STREAM_WINDOW_BYTES = 1 << 20;

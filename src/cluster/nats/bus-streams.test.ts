@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { BusStream } from '../contract.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import { BusStreams } from './bus-streams.js';
-import { STREAM_WINDOW_BYTES } from './bus-stream.js';
-import { FrameSender } from './frame-sender.js';
-import { decodeFrame, FrameKind, type Frame } from './frames.js';
-import type { Subjects } from './subjects.js';
+import { ManualClock } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { BusStream } from '../contract.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import { BusStreams } from './bus-streams.ts';
+import { STREAM_WINDOW_BYTES } from './bus-stream.ts';
+import { FrameSender } from './frame-sender.ts';
+import { decodeFrame, FrameKind, type Frame } from './frames.ts';
+import type { Subjects } from './subjects.ts';
 
 /** Two nodes and the network between them. Frames arrive in order, unless they are dropped. */
 class Network {

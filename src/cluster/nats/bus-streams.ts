@@ -1,17 +1,17 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { within } from '../../base/within.js';
-import { WriterPool } from '../../base/writer-pool.js';
-import { BrokerError } from '../../core/errors.js';
-import type { BusStream, Member } from '../contract.js';
-import { partLost } from './assembly.js';
-import { keyOf, type HandlersOf } from './bus-calls.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import { NatsBusStream, type StreamWire } from './bus-stream.js';
-import type { CallName, FrameSender } from './frame-sender.js';
-import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.js';
-import { StreamSendQueue } from './stream-send-queue.js';
-import { PeerWindow } from './peer-window.js';
-import { missingService } from '../features.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { within } from '../../base/within.ts';
+import { WriterPool } from '../../base/writer-pool.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { BusStream, Member } from '../contract.ts';
+import { partLost } from './assembly.ts';
+import { keyOf, type HandlersOf } from './bus-calls.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import { NatsBusStream, type StreamWire } from './bus-stream.ts';
+import type { CallName, FrameSender } from './frame-sender.ts';
+import { decodeFailure, encodeFailure, FrameKind, type Frame } from './frames.ts';
+import { StreamSendQueue } from './stream-send-queue.ts';
+import { PeerWindow } from './peer-window.ts';
+import { missingService } from '../features.ts';
 
 /** The initial size of a buffer that reassembles a chunk, and the largest such buffer that is kept for reuse. */
 const ASSEMBLY_BUFFER_BYTES = 64 << 10;

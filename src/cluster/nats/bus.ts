@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   PING_SERVICE,
   type Bus,
@@ -8,13 +8,13 @@ import {
   type BusStream,
   type Coordinator,
   type Member,
-} from '../contract.js';
-import { BusCalls } from './bus-calls.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import { BusStreams } from './bus-streams.js';
-import { FrameSender } from './frame-sender.js';
-import { decodeFailure, decodeFrame, FrameKind } from './frames.js';
-import type { Subjects } from './subjects.js';
+} from '../contract.ts';
+import { BusCalls } from './bus-calls.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import { BusStreams } from './bus-streams.ts';
+import { FrameSender } from './frame-sender.ts';
+import { decodeFailure, decodeFrame, FrameKind } from './frames.ts';
+import type { Subjects } from './subjects.ts';
 
 const NOTHING = new Uint8Array(0);
 

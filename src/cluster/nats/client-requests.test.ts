@@ -1,6 +1,6 @@
 import { MuxSubscription, RequestOne, type Msg } from '@nats-io/transport-node';
 import { describe, expect, it, vi } from 'vitest';
-import './connection.js';
+import './connection.ts';
 
 function newRequest(): RequestOne {
   const mux = new MuxSubscription();

@@ -1,8 +1,8 @@
 import type { ConnectionOptions } from '@nats-io/transport-node';
 import { NodeTransport } from '@nats-io/transport-node/lib/node_transport.js';
-import { isNetworkProblem } from './connect-errors.js';
-import type { KnownServer } from './server-pool.js';
-import { NO_TLS, offersTls, type TlsPolicy } from './tls.js';
+import { isNetworkProblem } from './connect-errors.ts';
+import type { KnownServer } from './server-pool.ts';
+import { NO_TLS, offersTls, type TlsPolicy } from './tls.ts';
 
 /*
  * Corrects what the options of NATS's client 3.4 cannot:

@@ -1,6 +1,6 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { connectNats, type NatsConnectionOptions } from './connection.js';
+import { connectNats, type NatsConnectionOptions } from './connection.ts';
 
 const PROBE_TIMEOUT_MS = 1_000;
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isNetworkProblem } from './connect-errors.js';
+import { isNetworkProblem } from './connect-errors.ts';
 
 it.each([
   ['ENOTFOUND', true],

@@ -7,14 +7,14 @@ import {
   type ConnectionOptions,
   type NatsConnection,
 } from '@nats-io/transport-node';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { NatsUnreachable } from '../join.js';
-import './client-requests.js';
-import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.js';
-import { expectsTlsFirst, isNetworkProblem, isPlaintextAnswer } from './connect-errors.js';
-import { reconnectToLeastRecent, type KnownServer } from './server-pool.js';
-import { tlsPolicyOf, type TlsSettings } from './tls.js';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { NatsUnreachable } from '../join.ts';
+import './client-requests.ts';
+import { handshakeOptions, type Handshake, type HandshakeOutcome } from './client-transport.ts';
+import { expectsTlsFirst, isNetworkProblem, isPlaintextAnswer } from './connect-errors.ts';
+import { reconnectToLeastRecent, type KnownServer } from './server-pool.ts';
+import { tlsPolicyOf, type TlsSettings } from './tls.ts';
 
 /** The timeouts and limits of every connection to NATS. */
 export const NATS_CONNECTION_LIMITS = {

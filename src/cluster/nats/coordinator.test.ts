@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
-import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
-import { leadershipKey } from './bucket.js';
+import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.ts';
+import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.ts';
+import { leadershipKey } from './bucket.ts';
 
 describe('a leadership', () => {
   it('is renewed for as long as NATS answers', async () => {

@@ -1,9 +1,9 @@
 import type { KvWatchEntry } from '@nats-io/kv';
-import type { Clock, Timer } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../../core/errors.ts';
 import type {
   AcquiredLeadership,
   Coordinator,
@@ -11,22 +11,22 @@ import type {
   LeaseTerm,
   Member,
   MemberAbout,
-} from '../contract.js';
-import { announces } from '../features.js';
-import type { NodeProblems } from '../problems.js';
-import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.js';
-import { BucketDamage } from './bucket-damage.js';
-import { watchBucket } from './bucket-watch.js';
-import { probeReach } from './isolation.js';
-import { Leaderships } from './leaderships.js';
-import { FRESH_BEATS, OUT_OF_CONTACT_BEATS, Members } from './members.js';
-import { openBucket, removeOldDeleteMarkers, type BucketOptions } from './open-bucket.js';
-import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.js';
-import { explainDenial } from './permissions.js';
-import { Rejoining } from './rejoining.js';
-import { knownServers } from './server-pool.js';
-import { OwnWitness, WITNESS_FEATURE, type WitnessStreams } from './witness.js';
-import { NatsWitnessStreams, type WitnessCandidate } from './witness-streams.js';
+} from '../contract.ts';
+import { announces } from '../features.ts';
+import type { NodeProblems } from '../problems.ts';
+import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.ts';
+import { BucketDamage } from './bucket-damage.ts';
+import { watchBucket } from './bucket-watch.ts';
+import { probeReach } from './isolation.ts';
+import { Leaderships } from './leaderships.ts';
+import { FRESH_BEATS, OUT_OF_CONTACT_BEATS, Members } from './members.ts';
+import { openBucket, removeOldDeleteMarkers, type BucketOptions } from './open-bucket.ts';
+import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.ts';
+import { explainDenial } from './permissions.ts';
+import { Rejoining } from './rejoining.ts';
+import { knownServers } from './server-pool.ts';
+import { OwnWitness, WITNESS_FEATURE, type WitnessStreams } from './witness.ts';
+import { NatsWitnessStreams, type WitnessCandidate } from './witness-streams.ts';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Rig } from '../../../test/support/cluster/coordinator-rig.js';
+import { Rig } from '../../../test/support/cluster/coordinator-rig.ts';
 
 it('a node keeps its lease when its process is descheduled between its readings of the two clocks', async () => {
   const rig = new Rig();

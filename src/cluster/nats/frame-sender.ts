@@ -1,7 +1,7 @@
-import type { BrokerError } from '../../core/errors.js';
-import { BUS_LIMITS } from './bus-limits.js';
-import { encodeFailure, encodeFrame, FrameKind, renumberFrame, type Frame } from './frames.js';
-import type { Subjects } from './subjects.js';
+import type { BrokerError } from '../../core/errors.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
+import { encodeFailure, encodeFrame, FrameKind, renumberFrame, type Frame } from './frames.ts';
+import type { Subjects } from './subjects.ts';
 
 /** The room that each message leaves for NATS's headers and the frame header. */
 const HEAD_BYTES = 1024;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeFrame, encodeFrame, type Frame } from './frames.js';
+import { decodeFrame, encodeFrame, type Frame } from './frames.ts';
 
 const name = fc.string({ maxLength: 60 });
 const frame = fc.record({

@@ -1,4 +1,4 @@
-import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
+import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.ts';
 
 /**
  * The frames of the bus. The layout is little-endian, with sizes in bytes: kind (1), last (1), call (4), part (4), then

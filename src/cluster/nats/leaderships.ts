@@ -1,8 +1,8 @@
 import type { KvEntry } from '@nats-io/kv';
-import { deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { AcquiredLeadership } from '../contract.js';
+import { deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { AcquiredLeadership } from '../contract.ts';
 import {
   leadershipKey,
   nameInLeadershipKey,
@@ -11,9 +11,9 @@ import {
   writeAt,
   type LeadershipRecord,
   type LeaseBucket,
-} from './bucket.js';
-import type { Holder, Members } from './members.js';
-import type { OwnLease } from './own-lease.js';
+} from './bucket.ts';
+import type { Holder, Members } from './members.ts';
+import type { OwnLease } from './own-lease.ts';
 
 export interface LeadershipsParts {
   readonly self: string;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LeaseWatch } from './lease-watch.js';
+import { LeaseWatch } from './lease-watch.ts';
 
 describe('LeaseWatch', () => {
   /** Reports contact with the bucket every 100 ms from `from` to `to`, inclusive. */

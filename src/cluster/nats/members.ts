@@ -1,5 +1,5 @@
 import type { KvEntry } from '@nats-io/kv';
-import type { Member } from '../contract.js';
+import type { Member } from '../contract.ts';
 import {
   isConflict,
   memberKey,
@@ -8,10 +8,10 @@ import {
   writeAt,
   type LeaseBucket,
   type Heartbeat,
-} from './bucket.js';
-import { LeaseWatch } from './lease-watch.js';
-import type { CoordinatorTimes } from './own-lease.js';
-import { WitnessFences, type WitnessStreams } from './witness.js';
+} from './bucket.ts';
+import { LeaseWatch } from './lease-watch.ts';
+import type { CoordinatorTimes } from './own-lease.ts';
+import { WitnessFences, type WitnessStreams } from './witness.ts';
 
 /**
  * A node is out of contact when it has had no update for this many heartbeat intervals, not even of its own heartbeats.

@@ -1,9 +1,9 @@
 import { jetstream, JetStreamApiError, jetstreamManager } from '@nats-io/jetstream';
 import { Bucket, Kvm, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import { memberKey } from './bucket.js';
+import type { Clock } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { memberKey } from './bucket.ts';
 
 const FORGET_AFTER_MS = 60_000;
 const REQUEST_TIMEOUT_MS = 1_000;

@@ -1,9 +1,9 @@
 import type { KvEntry } from '@nats-io/kv';
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.js';
-import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.js';
-import type { AcquiredLeadership } from '../contract.js';
-import { leadershipKey, memberKey, writeAt } from './bucket.js';
+import { Rig, times, type Member } from '../../../test/support/cluster/coordinator-rig.ts';
+import { SimulatedBucketClient } from '../../../test/support/simulated/bucket.ts';
+import type { AcquiredLeadership } from '../contract.ts';
+import { leadershipKey, memberKey, writeAt } from './bucket.ts';
 
 describe('a node lease', () => {
   it('takes one write for each heartbeat, however many leaderships depend on it', async () => {

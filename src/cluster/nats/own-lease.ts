@@ -1,9 +1,9 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import type { MemberAbout } from '../contract.js';
-import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.js';
-import type { Reach } from './isolation.js';
-import { EXTENDED_LEASES_MAX, type OwnWitness } from './witness.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { MemberAbout } from '../contract.ts';
+import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.ts';
+import type { Reach } from './isolation.ts';
+import { EXTENDED_LEASES_MAX, type OwnWitness } from './witness.ts';
 
 /**
  * The share of a lease that its holder leaves unused, because clocks run at slightly different speeds. The holder also

@@ -1,11 +1,11 @@
 import type { NatsConnection } from '@nats-io/transport-node';
 import { describe, expect, it } from 'vitest';
-import { passTime } from '../../../test/support/harness/finish.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import type { Coordinator } from '../contract.js';
-import { aboutOf } from '../partitions/reports.js';
-import { OwnServer } from './own-server.js';
+import { passTime } from '../../../test/support/harness/finish.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { Coordinator } from '../contract.ts';
+import { aboutOf } from '../partitions/reports.ts';
+import { OwnServer } from './own-server.ts';
 
 function rig() {
   const clock = new ManualClock();

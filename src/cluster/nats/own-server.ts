@@ -1,12 +1,12 @@
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Coordinator } from '../contract.js';
-import { pause } from '../held-calls.js';
-import { reportOf } from '../partitions/reports.js';
-import { dialServer, type NatsIdentity } from './connection.js';
-import { probeReach } from './isolation.js';
-import { knownServers, reconnectTo } from './server-pool.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Coordinator } from '../contract.ts';
+import { pause } from '../held-calls.ts';
+import { reportOf } from '../partitions/reports.ts';
+import { dialServer, type NatsIdentity } from './connection.ts';
+import { probeReach } from './isolation.ts';
+import { knownServers, reconnectTo } from './server-pool.ts';
 
 const POLL_MS = 500;
 /** How long a node waits for its preferred server, and for streams that have no leader. An election takes up to nine seconds. */

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import { CongestionWindow } from '../../base/congestion-window.js';
-import { BUS_LIMITS } from './bus-limits.js';
+import type { Clock } from '../../base/clock.ts';
+import { CongestionWindow } from '../../base/congestion-window.ts';
+import { BUS_LIMITS } from './bus-limits.ts';
 
 /**
  * Limits the data that all streams together have in transit to one node. Each stream's own credit is not enough: 100

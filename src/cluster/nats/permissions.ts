@@ -1,7 +1,7 @@
 // Checks at start that the NATS user may do what a node needs only later, such as purging a journal or answering flow control.
 import { setImmediate } from 'node:timers/promises';
 import { createInbox, PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.ts';
 
 /** Subscriptions on the main connection: replies, the watch of the bucket, and one for reading the bucket's history. */
 const SUBSCRIPTIONS_NEEDED = 3;

@@ -1,4 +1,4 @@
-import type { CoordinatorTimes } from './own-lease.js';
+import type { CoordinatorTimes } from './own-lease.ts';
 
 /** After this many lease lengths, a node leads although its watch is still silent, because no other node may be left. */
 const PATIENCE_LEASES = 3;

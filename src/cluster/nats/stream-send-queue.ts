@@ -1,6 +1,6 @@
-import { BrokerError } from '../../core/errors.js';
-import { FrameKind } from './frames.js';
-import type { PeerWindow } from './peer-window.js';
+import { BrokerError } from '../../core/errors.ts';
+import { FrameKind } from './frames.ts';
+import type { PeerWindow } from './peer-window.ts';
 
 export interface StreamSendQueueParts {
   /** Sends a body in frames that are numbered from `part`. Resolves with the next frame number. */

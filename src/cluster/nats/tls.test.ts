@@ -1,6 +1,6 @@
 import type { PeerCertificate } from 'node:tls';
 import { describe, expect, it } from 'vitest';
-import { tlsPolicyOf } from './tls.js';
+import { tlsPolicyOf } from './tls.ts';
 
 describe('the TLS policy for NATS', () => {
   it.each([

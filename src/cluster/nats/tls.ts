@@ -1,7 +1,7 @@
 // The TLS rules that both of a node's connections to NATS follow.
 import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
-import type { KnownServer } from './server-pool.js';
+import type { KnownServer } from './server-pool.ts';
 
 export const NO_TLS =
   'the server has no TLS, so no credentials were sent. Turn on TLS in NATS, or remove tls:// from NATS_URL and unset the NATS TLS settings';

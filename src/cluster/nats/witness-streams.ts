@@ -1,7 +1,7 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import { EXTENDED_LEASES_MAX, type WitnessStreams } from './witness.js';
+import type { Clock } from '../../base/clock.ts';
+import { EXTENDED_LEASES_MAX, type WitnessStreams } from './witness.ts';
 
 const TIMEOUT_MS = 1_000;
 /** The most streams to consider. That is enough that one server is unlikely to lead them all. */

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Rig, times } from '../../../test/support/cluster/coordinator-rig.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { nextTurn } from '../../base/turn.js';
-import { EXTENDED_LEASES_MAX, OwnWitness } from './witness.js';
+import { Rig, times } from '../../../test/support/cluster/coordinator-rig.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { EXTENDED_LEASES_MAX, OwnWitness } from './witness.ts';
 
 async function cluster() {
   const rig = new Rig();

@@ -1,8 +1,8 @@
 // A witness lets a node keep its lease while the bucket has no leader. It is a subject in a stream that another NATS server leads, and
 // the node's heartbeat names it. The node extends its lease there by compare-and-set, and other nodes write there before they end its
 // term. See docs/adr/0091.
-import type { NodeFeature } from '../features.js';
-import { isConflict } from './bucket.js';
+import type { NodeFeature } from '../features.ts';
+import { isConflict } from './bucket.ts';
 
 export const WITNESS_FEATURE: NodeFeature = 'lease.witness';
 /** A lease ends this many lease lengths after its last renewal in the bucket, however often it was extended. */

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { channelName } from '../../core/channel-name.js';
-import { Catalog } from '../catalog/catalog.js';
-import { BRIEF_WAIT_MS } from '../held-calls.js';
-import { AdmissionGate } from './admission-gate.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { Catalog } from '../catalog/catalog.ts';
+import { BRIEF_WAIT_MS } from '../held-calls.ts';
+import { AdmissionGate } from './admission-gate.ts';
 
 const channels = (names: string[]) => names.map((name) => ({ channel: channelName(name) }));
 

@@ -1,14 +1,14 @@
-import type { Timer } from '../../base/clock.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Envelope } from '../../core/outbox/outbox-messages.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { HeldNames } from '../catalog/held-names.js';
-import type { ChannelKind } from '../catalog/records.js';
-import type { Patience } from '../held-calls.js';
-import { knowsTarget } from './outbox-targets.js';
-import type { Reconciler } from './reconciler.js';
-import { NotHere } from './partition.js';
+import type { Timer } from '../../base/clock.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Envelope } from '../../core/outbox/outbox-messages.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { HeldNames } from '../catalog/held-names.ts';
+import type { ChannelKind } from '../catalog/records.ts';
+import type { Patience } from '../held-calls.ts';
+import { knowsTarget } from './outbox-targets.ts';
+import type { Reconciler } from './reconciler.ts';
+import { NotHere } from './partition.ts';
 
 /** The most calls that can wait at one partition. */
 const WAITING_MAX = 100_000;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assign, type Taker } from './assignment.js';
+import { assign, type Taker } from './assignment.ts';
 
 const takers = (count: number, partitions: number, run = 0): readonly Taker[] =>
   Array.from({ length: count }, (_, i) => ({ id: `node-${run}-${i}`, partitions }));

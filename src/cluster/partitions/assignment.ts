@@ -1,4 +1,4 @@
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 
 const ABOVE_ALL_SCORES = 2 ** 32;
 

@@ -1,13 +1,13 @@
-import type { Timer } from '../../base/clock.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { Member } from '../contract.js';
-import { pause } from '../held-calls.js';
-import { assign, type Taker } from './assignment.js';
-import { ControllerReach } from './controller-reach.js';
-import { HandOvers } from './hand-overs.js';
-import type { OwnPartition } from './own-partition.js';
-import { PartitionReplica, type ReplicaParts } from './replica.js';
-import { reportOf, type Report } from './reports.js';
+import type { Timer } from '../../base/clock.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { Member } from '../contract.ts';
+import { pause } from '../held-calls.ts';
+import { assign, type Taker } from './assignment.ts';
+import { ControllerReach } from './controller-reach.ts';
+import { HandOvers } from './hand-overs.ts';
+import type { OwnPartition } from './own-partition.ts';
+import { PartitionReplica, type ReplicaParts } from './replica.ts';
+import { reportOf, type Report } from './reports.ts';
 
 /** A node with nothing to do polls this many times less often. A report that could change its plan wakes it. */
 const SETTLED_SLOWDOWN = 10;

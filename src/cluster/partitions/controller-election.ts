@@ -1,20 +1,20 @@
 import { hostname } from 'node:os';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../../core/errors.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { AcquiredLeadership, MemberAbout } from '../contract.js';
-import { closedOrCutOff } from '../cut-off.js';
-import { pause } from '../held-calls.js';
-import { leadershipNameOf } from './leadership-name.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { AcquiredLeadership, MemberAbout } from '../contract.ts';
+import { closedOrCutOff } from '../cut-off.ts';
+import { pause } from '../held-calls.ts';
+import { leadershipNameOf } from './leadership-name.ts';
 import {
   CAUGHT_UP_LAG_MAX,
   PartitionReplica,
   type Opened,
   type ReplicaParts,
   type Service,
-} from './replica.js';
-import { controllerReportOf, type ControllerReport } from './reports.js';
+} from './replica.ts';
+import { controllerReportOf, type ControllerReport } from './reports.ts';
 
 /** How often a follower asks for the leadership while it knows of no leader with a valid node lease. */
 const POLL_MS = 150;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { Member } from '../contract.js';
-import { ControllerReach } from './controller-reach.js';
-import { aboutOf } from './reports.js';
+import type { Member } from '../contract.ts';
+import { ControllerReach } from './controller-reach.ts';
+import { aboutOf } from './reports.ts';
 
 const OWNS = [{ partition: 0, epoch: 1, leaseAgeMs: 0, letters: 0, isLarge: false }];
 const heartbeatOf = (id: string): Member => ({ id, about: aboutOf({ takes: 3, owns: OWNS, follows: [] }) });

@@ -1,6 +1,6 @@
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { Member } from '../contract.js';
-import { reportOf } from './reports.js';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { Member } from '../contract.ts';
+import { reportOf } from './reports.ts';
 
 /**
  * After this many of the balancer's polls without the controller's leader, a node can count as cut off. They take about as

@@ -1,4 +1,4 @@
-import { deferred, type Deferred } from '../../base/deferred.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
 
 export interface ExpiryRoundsParts {
   /** Resolves when every node has the answers to its calls on this partition's leases. The signal fires when the leadership ends. */

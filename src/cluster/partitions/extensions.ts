@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { FanOutTarget } from '../../core/log-types.js';
-import type { Translator } from '../../core/message.js';
-import type { DeadLetterRouter } from '../../core/dead-letter-types.js';
-import type { MessageSelector } from '../../core/queue-types.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { FanOutTarget } from '../../core/log-types.ts';
+import type { Translator } from '../../core/message.ts';
+import type { DeadLetterRouter } from '../../core/dead-letter-types.ts';
+import type { MessageSelector } from '../../core/queue-types.ts';
 
 /** What this node's connectors have registered. It applies to every partition that the node leads. */
 export interface Extensions {

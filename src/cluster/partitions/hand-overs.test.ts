@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { HandOvers } from './hand-overs.js';
+import { HandOvers } from './hand-overs.ts';
 
 describe("a node's hand-overs", () => {
   it('take turns, until the successor serves, takes too long, or the node is in a hurry', () => {

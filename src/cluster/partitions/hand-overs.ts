@@ -1,5 +1,5 @@
-import type { AcquiredLeadership } from '../contract.js';
-import type { Report } from './reports.js';
+import type { AcquiredLeadership } from '../contract.ts';
+import type { Report } from './reports.ts';
 
 /**
  * A node runs one hand-over at a time for every this many partitions of the cluster, so that moving all its partitions takes

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Rig, times } from '../../../test/support/cluster/coordinator-rig.js';
-import { silentLog } from '../../base/log.js';
-import type { OpenBroker } from '../../core/broker.js';
-import type { Journal } from '../../core/ports/journal.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { ControllerElection } from './controller-election.js';
-import { leadershipNameOf } from './leadership-name.js';
+import { Rig, times } from '../../../test/support/cluster/coordinator-rig.ts';
+import { silentLog } from '../../base/log.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { ControllerElection } from './controller-election.ts';
+import { leadershipNameOf } from './leadership-name.ts';
 
 /** A leader of the controller, and a follower that has caught up. */
 async function idleCluster() {

@@ -1,7 +1,7 @@
-import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription } from '../../core/log-types.js';
-import type { Consumer, ConsumeRequest } from '../../core/queue-types.js';
-import { beginsActive, type PlacedConsumeRequest } from './partition.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { LogEvent, LogSubscription } from '../../core/log-types.ts';
+import type { Consumer, ConsumeRequest } from '../../core/queue-types.ts';
+import { beginsActive, type PlacedConsumeRequest } from './partition.ts';
 
 /** Calls `begin` once the source is available. Rejects if `begin` throws or the source is not reached. */
 export type Reach<Source> = (begin: (source: Source) => void) => Promise<void>;

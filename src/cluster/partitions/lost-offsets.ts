@@ -1,7 +1,7 @@
-import { NO_PRODUCER } from '../../core/batch-types.js';
-import type { OpenBroker } from '../../core/broker.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { GENERATION } from '../catalog/lineage.js';
+import { NO_PRODUCER } from '../../core/batch-types.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { GENERATION } from '../catalog/lineage.ts';
 
 /** More offsets than a log can use between two losses. */
 const OFFSETS_PER_GENERATION = 1e12;

@@ -1,13 +1,13 @@
-import { ByteReader, type ByteWriter } from '../../base/bytes.js';
-import type { CommitResult } from '../../core/commit-types.js';
-import { BrokerError, isOutage } from '../../core/errors.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { notLeader } from '../../core/ports/leadership.js';
-import type { SendOutcome, SendResult } from '../../core/queue-types.js';
-import * as answers from '../remote/answer-codec.js';
-import { NamesIn, NamesOut, readValue, writeValue } from '../remote/values.js';
-import { asUnknown, isInDoubt, NotHere } from './partition.js';
-import type { Opened } from './replica.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import type { CommitResult } from '../../core/commit-types.ts';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { notLeader } from '../../core/ports/leadership.ts';
+import type { SendOutcome, SendResult } from '../../core/queue-types.ts';
+import * as answers from '../remote/answer-codec.ts';
+import { NamesIn, NamesOut, readValue, writeValue } from '../remote/values.ts';
+import { asUnknown, isInDoubt, NotHere } from './partition.ts';
+import type { Opened } from './replica.ts';
 
 export interface ResultCodec<T> {
   readonly write: (w: ByteWriter, result: T) => void;

@@ -1,6 +1,6 @@
-import { decodeBatch, unsealed, type Envelope } from '../../core/outbox/outbox-messages.js';
-import type { Catalog } from '../catalog/catalog.js';
-import { isProvenByCount } from '../catalog/lineage.js';
+import { decodeBatch, unsealed, type Envelope } from '../../core/outbox/outbox-messages.ts';
+import type { Catalog } from '../catalog/catalog.ts';
+import { isProvenByCount } from '../catalog/lineage.ts';
 
 /** The distinct envelopes of a batch of outbox messages. */
 export function outboxTargetsOf(batch: Uint8Array): readonly Envelope[] {

@@ -1,30 +1,30 @@
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import type { BatchLogs } from '../../core/batch-types.js';
-import type { OpenBroker } from '../../core/broker.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult } from '../../core/commit-types.js';
-import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.js';
-import type * as logs from '../../core/log-types.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import type { Journal } from '../../core/ports/journal.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { notLeader } from '../../core/ports/leadership.js';
-import type * as queues from '../../core/queue-types.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import type { HeldNames } from '../catalog/held-names.js';
-import type { ChannelKind } from '../catalog/records.js';
-import type { AcquiredLeadership } from '../contract.js';
-import type { Patience } from '../held-calls.js';
-import type { NodeProblems } from '../problems.js';
-import { problemIn } from './unknown-channels.js';
-import { Reconciler, type ReconcilerParts } from './reconciler.js';
-import { AdmissionGate, type Need } from './admission-gate.js';
-import type { Extensions } from './extensions.js';
-import { LateConsumer, LateSubscription, type Reach } from './late-readers.js';
-import { outboxTargetsOf } from './outbox-targets.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import type { BatchLogs } from '../../core/batch-types.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Commit, CommitResult } from '../../core/commit-types.ts';
+import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../../core/lock-types.ts';
+import type * as logs from '../../core/log-types.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { notLeader } from '../../core/ports/leadership.ts';
+import type * as queues from '../../core/queue-types.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import type { HeldNames } from '../catalog/held-names.ts';
+import type { ChannelKind } from '../catalog/records.ts';
+import type { AcquiredLeadership } from '../contract.ts';
+import type { Patience } from '../held-calls.ts';
+import type { NodeProblems } from '../problems.ts';
+import { problemIn } from './unknown-channels.ts';
+import { Reconciler, type ReconcilerParts } from './reconciler.ts';
+import { AdmissionGate, type Need } from './admission-gate.ts';
+import type { Extensions } from './extensions.ts';
+import { LateConsumer, LateSubscription, type Reach } from './late-readers.ts';
+import { outboxTargetsOf } from './outbox-targets.ts';
 import {
   NotHere,
   type ChannelStats,
@@ -33,17 +33,17 @@ import {
   type ClaimAnswer,
   type LedPartition,
   type PlacedConsumeRequest,
-} from './partition.js';
-import type { Opened } from './replica.js';
-import { callBatches, routedBatches } from './routed-batches.js';
-import { ownChannelsOf, routedLocks } from './routed-locks.js';
-import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
-import { TakeOver, type TakeOverParts } from './take-over.js';
-import { mayUseUpLimit, requeue } from '../../core/lease-ends.js';
-import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.js';
-import { once, recall, RESULTS, type ResultCodec } from './once.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { ExpiryRounds, type ExpiryRoundsParts } from './expiry-rounds.js';
+} from './partition.ts';
+import type { Opened } from './replica.ts';
+import { callBatches, routedBatches } from './routed-batches.ts';
+import { ownChannelsOf, routedLocks } from './routed-locks.ts';
+import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.ts';
+import { TakeOver, type TakeOverParts } from './take-over.ts';
+import { mayUseUpLimit, requeue } from '../../core/lease-ends.ts';
+import type { LeaseHolder, NodeLeases } from '../../core/reclaim-types.ts';
+import { once, recall, RESULTS, type ResultCodec } from './once.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { ExpiryRounds, type ExpiryRoundsParts } from './expiry-rounds.ts';
 
 export interface OwnPartitionParts extends Pick<ReconcilerParts, 'generation'>, ExpiryRoundsParts, Patience {
   readonly access: CatalogAccess;

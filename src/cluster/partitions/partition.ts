@@ -1,18 +1,18 @@
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { LogStats } from '../../core/log-types.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
-import type { ChannelCallName } from '../../core/channel-calls.js';
-import type { Consumer, ConsumeRequest, LeaseToken, SettleRequest } from '../../core/queue-types.js';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import type { LogStats } from '../../core/log-types.ts';
+import type { QueueStats } from '../../core/queue-stats-types.ts';
+import type { ChannelCallName } from '../../core/channel-calls.ts';
+import type { Consumer, ConsumeRequest, LeaseToken, SettleRequest } from '../../core/queue-types.ts';
 import type {
   EarlyEntry,
   LeaseHolder,
   NodeLeases,
   ReclaimedLease,
   ReclaimedLock,
-} from '../../core/reclaim-types.js';
-import { NotLeader } from '../../core/ports/leadership.js';
+} from '../../core/reclaim-types.ts';
+import { NotLeader } from '../../core/ports/leadership.ts';
 
 /** A snapshot of channel stats. Channels that do not exist are omitted. */
 export interface ChannelStats {

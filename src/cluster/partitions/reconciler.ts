@@ -1,22 +1,22 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { OpenBroker } from '../../core/broker.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Change } from '../../core/registry/types.js';
-import { adoptionRecord, hasAdopted } from '../catalog/adoption.js';
-import type { CatalogAccess } from '../catalog/catalog-access.js';
-import { generationOf, wasInCatalog } from '../catalog/lineage.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Change } from '../../core/registry/types.ts';
+import { adoptionRecord, hasAdopted } from '../catalog/adoption.ts';
+import type { CatalogAccess } from '../catalog/catalog-access.ts';
+import { generationOf, wasInCatalog } from '../catalog/lineage.ts';
 import {
   CHANNEL_KINDS,
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
   type CreatedRecord,
-} from '../catalog/records.js';
-import { LostOffsets } from './lost-offsets.js';
-import { NameTakenError, UnknownChannelError } from './unknown-channels.js';
-import { isInDoubt } from './partition.js';
+} from '../catalog/records.ts';
+import { LostOffsets } from './lost-offsets.ts';
+import { NameTakenError, UnknownChannelError } from './unknown-channels.ts';
+import { isInDoubt } from './partition.ts';
 
 /** The pause before a change that the journal rejected is retried. */
 const RETRY_MS = 200;

@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import type { OpenBroker } from '../../core/broker.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Journal } from '../../core/ports/journal.js';
-import type { Leadership } from '../../core/ports/leadership.js';
-import type { AcquiredLeadership, Coordinator } from '../contract.js';
-import { leadershipNameOf } from './leadership-name.js';
+import type { Clock } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import type { Leadership } from '../../core/ports/leadership.ts';
+import type { AcquiredLeadership, Coordinator } from '../contract.ts';
+import { leadershipNameOf } from './leadership-name.ts';
 
 /** A follower that is this many stream messages behind, or more, is not caught up. */
 export const CAUGHT_UP_LAG_MAX = 1_000;

@@ -1,5 +1,5 @@
 // What members tell each other with every renewal of their node lease. Nodes of other versions read these fields, so the names are fixed.
-import type { Member, MemberAbout } from '../contract.js';
+import type { Member, MemberAbout } from '../contract.ts';
 
 /** A member's role in the controller partition. */
 export interface ControllerReport {

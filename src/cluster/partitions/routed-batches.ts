@@ -1,6 +1,6 @@
-import type { BatchLogs } from '../../core/batch-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Numbered } from '../../core/call-types.js';
+import type { BatchLogs } from '../../core/batch-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Numbered } from '../../core/call-types.ts';
 
 /** The methods of `BatchLogs` that concern one log. */
 export type BatchMethod = Exclude<keyof BatchLogs, 'wait'>;

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit } from '../../core/commit-types.js';
-import type { GroupLocks } from '../../core/lock-types.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Commit } from '../../core/commit-types.ts';
+import type { GroupLocks } from '../../core/lock-types.ts';
 
 /** Makes a `GroupLocks` whose calls all go through `route`, which finds the locks of a queue. */
 export function routedLocks(

@@ -1,7 +1,7 @@
-import type { NodeLeases } from '../../core/reclaim-types.js';
-import { HeldCalls, type Patience } from '../held-calls.js';
-import { NotHere, type ConsumerPlace } from './partition.js';
-import type { LeaseToken } from '../../core/queue-types.js';
+import type { NodeLeases } from '../../core/reclaim-types.ts';
+import { HeldCalls, type Patience } from '../held-calls.ts';
+import { NotHere, type ConsumerPlace } from './partition.ts';
+import type { LeaseToken } from '../../core/queue-types.ts';
 
 /** Added to the Unix time at which a standby consumer began, so that it comes after all active ones. */
 const STANDBY_RANK = 2 ** 50;

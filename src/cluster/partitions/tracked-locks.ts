@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/clock.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import type { Clock } from '../../base/clock.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 import type {
   AcquiredLock,
   AcquireRequest,
   GroupListRequest,
   GroupLock,
   GroupLocks,
-} from '../../core/lock-types.js';
-import type { ReclaimedLock } from '../../core/reclaim-types.js';
+} from '../../core/lock-types.ts';
+import type { ReclaimedLock } from '../../core/reclaim-types.ts';
 
 /** How many locks are tracked before the expired ones are looked for. */
 const LOCKS_UNCHECKED_MAX = 16_384;

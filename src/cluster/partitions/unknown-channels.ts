@@ -1,4 +1,4 @@
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.ts';
 
 /** The code of the problem. */
 export const UNKNOWN_CHANNELS = 'controller-stale';

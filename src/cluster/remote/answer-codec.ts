@@ -1,16 +1,16 @@
-import { utf8, type ByteReader, type ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { AppendResult, LogEvent } from '../../core/log-types.js';
-import { MessageView, type Translators } from '../../core/message-codec.js';
-import type { StoredMessage } from '../../core/message.js';
+import { utf8, type ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { AppendResult, LogEvent } from '../../core/log-types.ts';
+import { MessageView, type Translators } from '../../core/message-codec.ts';
+import type { StoredMessage } from '../../core/message.ts';
 import type {
   Delivery,
   PeekedMessage,
   SendOutcome,
   SendResult,
   SettleResult,
-} from '../../core/queue-types.js';
-import type { NamesIn, NamesOut } from './values.js';
+} from '../../core/queue-types.ts';
+import type { NamesIn, NamesOut } from './values.ts';
 import {
   type ErrorText,
   readError,
@@ -19,7 +19,7 @@ import {
   writeErrorCode,
   writeErrorText,
   writeNumber,
-} from './values.js';
+} from './values.ts';
 
 /** What the decoders of answers need: the session's table of names, and the message translators. */
 export interface Reading {

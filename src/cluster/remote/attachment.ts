@@ -1,20 +1,20 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { NumberMap } from '../../base/number-map.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { Translators } from '../../core/message-codec.js';
-import type { DispatchMode, LeaseToken, Settlement } from '../../core/queue-types.js';
-import type { Member } from '../contract.js';
-import { NotHere } from '../partitions/partition.js';
-import { readDeliveries, type Reading, type RemoteDelivery } from './answer-codec.js';
-import type { SessionListener } from './link.js';
-import type { Links } from './links.js';
-import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED, type WriteBody } from './protocol.js';
-import { ACK, writeCallNumber, writeSettle } from './request-codec.js';
-import { NamesIn, readError } from './values.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { requeue } from '../../core/lease-ends.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import type { Translators } from '../../core/message-codec.ts';
+import type { DispatchMode, LeaseToken, Settlement } from '../../core/queue-types.ts';
+import type { Member } from '../contract.ts';
+import { NotHere } from '../partitions/partition.ts';
+import { readDeliveries, type Reading, type RemoteDelivery } from './answer-codec.ts';
+import type { SessionListener } from './link.ts';
+import type { Links } from './links.ts';
+import { Ask, SessionWriter, PARTITION_SERVICE, Tell, UNANSWERED, type WriteBody } from './protocol.ts';
+import { ACK, writeCallNumber, writeSettle } from './request-codec.ts';
+import { NamesIn, readError } from './values.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { requeue } from '../../core/lease-ends.ts';
 
 export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 

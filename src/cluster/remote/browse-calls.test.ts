@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
-import { message, named } from '../../../test/support/core/peer-brokers.js';
+import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.ts';
+import { message, named } from '../../../test/support/core/peer-brokers.ts';
 
 it('browses and takes messages of another node', async () => {
   const cluster = new MemoryCluster({ partitions: 2 });

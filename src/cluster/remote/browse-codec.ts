@@ -1,8 +1,8 @@
-import type { BrowsedMessage, BrowsePage, Replacement } from '../../core/browse-types.js';
-import { readPeeked, writePeeked } from './answer-codec.js';
-import type { Attachment } from './attachment.js';
-import { readValue, writeValue, type NamesOut } from './values.js';
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
+import type { BrowsedMessage, BrowsePage, Replacement } from '../../core/browse-types.ts';
+import { readPeeked, writePeeked } from './answer-codec.ts';
+import type { Attachment } from './attachment.ts';
+import { readValue, writeValue, type NamesOut } from './values.ts';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
 
 /** A replacement as plain data, with bytes in base64. */
 export interface PlainReplacement extends Omit<Replacement, 'body' | 'tags' | 'origin'> {

@@ -1,32 +1,32 @@
-import type { BatchWaitRequest } from '../../core/batch-types.js';
-import type { BrowseRequest, TakeRequest } from '../../core/browse-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { ParkedRequest } from '../../core/commit-types.js';
-import type { LogReadRequest } from '../../core/log-types.js';
-import type { PeekOptions, PurgeScope } from '../../core/queue-types.js';
-import type { InspectRequest } from '../../core/waiting-types.js';
-import { callBatches, type BatchMethod } from '../partitions/routed-batches.js';
-import { readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.js';
-import { plainReplacement, readPage, replacementOf, writePage } from './browse-codec.js';
-import { PARTITION_LIMITS } from './limits.js';
-import { Ask } from './protocol.js';
-import type { RemoteCall } from './remote-call.js';
-import { leaseMsOf, plainLock } from './request-codec.js';
-import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.js';
-import type { Claim } from '../partitions/partition.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
+import type { BatchWaitRequest } from '../../core/batch-types.ts';
+import type { BrowseRequest, TakeRequest } from '../../core/browse-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { ParkedRequest } from '../../core/commit-types.ts';
+import type { LogReadRequest } from '../../core/log-types.ts';
+import type { PeekOptions, PurgeScope } from '../../core/queue-types.ts';
+import type { InspectRequest } from '../../core/waiting-types.ts';
+import { callBatches, type BatchMethod } from '../partitions/routed-batches.ts';
+import { readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.ts';
+import { plainReplacement, readPage, replacementOf, writePage } from './browse-codec.ts';
+import { PARTITION_LIMITS } from './limits.ts';
+import { Ask } from './protocol.ts';
+import type { RemoteCall } from './remote-call.ts';
+import { leaseMsOf, plainLock } from './request-codec.ts';
+import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.ts';
+import type { Claim } from '../partitions/partition.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
 import {
   windowRequestWithCauses,
   windowRequestWithFlags,
   withCause,
   withFlags,
   type FlaggedWindowRequest,
-} from '../../core/released-lease-ends.js';
-import type { WindowSettleRequest } from '../../core/window-types.js';
-import { PURGE_SCOPE } from './fields/browse-requests.js';
-import { LOG_READ_REQUEST } from './fields/log-requests.js';
-import { PARKED_REQUEST } from './fields/queue-requests.js';
-import { sentFields } from './fields/table.js';
+} from '../../core/released-lease-ends.ts';
+import type { WindowSettleRequest } from '../../core/window-types.ts';
+import { PURGE_SCOPE } from './fields/browse-requests.ts';
+import { LOG_READ_REQUEST } from './fields/log-requests.ts';
+import { PARKED_REQUEST } from './fields/queue-requests.ts';
+import { sentFields } from './fields/table.ts';
 
 /** The payload of `Ask.groupLocks`. */
 export type LockCall =

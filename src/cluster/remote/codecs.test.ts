@@ -1,15 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { MessageView } from '../../core/message-codec.js';
-import { sharesContent, type OutgoingMessage } from '../../core/message.js';
-import type { Delivery, SendOptions, SettleRequest } from '../../core/queue-types.js';
-import { readDeliveries, writeDeliveries } from './answer-codec.js';
-import { readMessages, writeMessages } from './outgoing-codec.js';
-import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.js';
-import { NamesIn, NamesOut, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
-import { LEASE_END_CAUSES } from '../../core/lease-ends.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { MessageView } from '../../core/message-codec.ts';
+import { sharesContent, type OutgoingMessage } from '../../core/message.ts';
+import type { Delivery, SendOptions, SettleRequest } from '../../core/queue-types.ts';
+import { readDeliveries, writeDeliveries } from './answer-codec.ts';
+import { readMessages, writeMessages } from './outgoing-codec.ts';
+import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.ts';
+import { NamesIn, NamesOut, readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
+import { LEASE_END_CAUSES } from '../../core/lease-ends.ts';
 
 function trip<T>(
   write: (w: ByteWriter, names: NamesOut) => void,

@@ -1,12 +1,12 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Commit, CommittedSettlement } from '../../core/commit-types.js';
-import { COMMITTED_SETTLEMENT, LEASE_TOKEN } from './fields/queue-requests.js';
-import { sentFields } from './fields/table.js';
-import { readMessages, writeMessages } from './outgoing-codec.js';
-import { readProvenance, writeProvenance } from './provenance-codec.js';
-import { plainLock } from './request-codec.js';
-import { readValue, writeValue, type NamesIn, type NamesOut } from './values.js';
-import { commitWithCauses, flagsOf } from '../../core/released-lease-ends.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Commit, CommittedSettlement } from '../../core/commit-types.ts';
+import { COMMITTED_SETTLEMENT, LEASE_TOKEN } from './fields/queue-requests.ts';
+import { sentFields } from './fields/table.ts';
+import { readMessages, writeMessages } from './outgoing-codec.ts';
+import { readProvenance, writeProvenance } from './provenance-codec.ts';
+import { plainLock } from './request-codec.ts';
+import { readValue, writeValue, type NamesIn, type NamesOut } from './values.ts';
+import { commitWithCauses, flagsOf } from '../../core/released-lease-ends.ts';
 
 /** A commit without its messages, which follow it: first the replacements, and then the sends. */
 interface PlainCommit extends Pick<Commit, 'cancellations' | 'states'> {

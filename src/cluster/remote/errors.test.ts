@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError, TooLarge } from '../../core/errors.js';
-import type { SendOutcome } from '../../core/queue-types.js';
-import { missingService } from '../features.js';
-import { decodeFailure, encodeFailure } from '../nats/frames.js';
-import { readOutcomes, writeOutcomes } from './answer-codec.js';
-import { NamesIn, NamesOut, readError, writeError } from './values.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError, TooLarge } from '../../core/errors.ts';
+import type { SendOutcome } from '../../core/queue-types.ts';
+import { missingService } from '../features.ts';
+import { decodeFailure, encodeFailure } from '../nats/frames.ts';
+import { readOutcomes, writeOutcomes } from './answer-codec.ts';
+import { NamesIn, NamesOut, readError, writeError } from './values.ts';
 
 const TOO_LARGE = 'Message is too large: the limit is 10 bytes';
 const SENT: SendOutcome = {

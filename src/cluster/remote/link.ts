@@ -1,12 +1,12 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Log } from '../../base/log.js';
-import { NumberMap } from '../../base/number-map.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { BusStream } from '../contract.js';
-import { NotHere } from '../partitions/partition.js';
-import type { LinkLimits } from './limits.js';
-import { readError, writeError } from './values.js';
-import { Wire } from './wire.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Log } from '../../base/log.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import type { BusStream } from '../contract.ts';
+import { NotHere } from '../partitions/partition.ts';
+import type { LinkLimits } from './limits.ts';
+import { readError, writeError } from './values.ts';
+import { Wire } from './wire.ts';
 
 /** A frame consists of its kind (u8), its session's id (varint), and a payload that depends on the kind. */
 const Frame = {

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/cluster/linked-nodes.js';
-import { deferred } from '../../base/deferred.js';
-import { BrokerError } from '../../core/errors.js';
-import { NotHere } from '../partitions/partition.js';
-import type { LinkLimits } from './limits.js';
+import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/cluster/linked-nodes.ts';
+import { deferred } from '../../base/deferred.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { NotHere } from '../partitions/partition.ts';
+import type { LinkLimits } from './limits.ts';
 
 const MIB = 1 << 20;
 const bytes = (text: string): Buffer => Buffer.from(text);

@@ -1,12 +1,12 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Bus, BusStream, Member } from '../contract.js';
-import { NotHere } from '../partitions/partition.js';
-import { LINK_LIMITS, type LinkLimits } from './limits.js';
-import { forCaller, Link, type NodeSession, type SessionListener } from './link.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Bus, BusStream, Member } from '../contract.ts';
+import { NotHere } from '../partitions/partition.ts';
+import { LINK_LIMITS, type LinkLimits } from './limits.ts';
+import { forCaller, Link, type NodeSession, type SessionListener } from './link.ts';
 
 /** The name includes the version of this folder's wire format. Nodes with different versions cannot call each other. */
 const SERVICE = 'links.1';

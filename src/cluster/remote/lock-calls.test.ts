@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { GroupLock } from '../../core/lock-types.js';
-import { COMMITS, useStoreFeature } from '../../core/ports/store-features.js';
-import { SessionWriter } from './protocol.js';
+import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { GroupLock } from '../../core/lock-types.ts';
+import { COMMITS, useStoreFeature } from '../../core/ports/store-features.ts';
+import { SessionWriter } from './protocol.ts';
 
 const channel = 'q' as ChannelName;
 const OTHER = 'other' as ChannelName;

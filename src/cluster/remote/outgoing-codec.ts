@@ -1,9 +1,9 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessagePolicy, OutgoingMessage, Tags } from '../../core/message.js';
-import { readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
-import type { NamesIn, NamesOut } from './values.js';
-import { clientIdIn, joinSender, noteIn } from '../../core/message-codec.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessagePolicy, OutgoingMessage, Tags } from '../../core/message.ts';
+import { readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
+import type { NamesIn, NamesOut } from './values.ts';
+import { clientIdIn, joinSender, noteIn } from '../../core/message-codec.ts';
 
 /*
  * A message that is being sent is encoded as flags (varint), followed by the fields that the flags name. The stored

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { attachedPair, quiet } from '../../../test/support/cluster/linked-nodes.js';
-import { deferred } from '../../base/deferred.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { BrokerError } from '../../core/errors.js';
-import type { ConsumeRequest, Delivery, DispatchMode } from '../../core/queue-types.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
-import { PARTITION_LIMITS, type LinkLimits } from './limits.js';
+import { attachedPair, quiet } from '../../../test/support/cluster/linked-nodes.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { BrokerError } from '../../core/errors.ts';
+import type { ConsumeRequest, Delivery, DispatchMode } from '../../core/queue-types.ts';
+import { NotHere, type Partition } from '../partitions/partition.ts';
+import { PARTITION_LIMITS, type LinkLimits } from './limits.ts';
 
 const channel = 'q' as ChannelName;
 const log = 'log' as ChannelName;

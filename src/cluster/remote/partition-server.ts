@@ -1,10 +1,10 @@
-import type { Log } from '../../base/log.js';
-import { NotHere, type LedPartition } from '../partitions/partition.js';
-import type { Links } from './links.js';
-import { LostReceives } from './lost-receives.js';
-import { PARTITION_SERVICE } from './protocol.js';
-import { ServedPartition } from './served-partition.js';
-import type { HolderChecks } from '../holder-checks.js';
+import type { Log } from '../../base/log.ts';
+import { NotHere, type LedPartition } from '../partitions/partition.ts';
+import type { Links } from './links.ts';
+import { LostReceives } from './lost-receives.ts';
+import { PARTITION_SERVICE } from './protocol.ts';
+import { ServedPartition } from './served-partition.ts';
+import type { HolderChecks } from '../holder-checks.ts';
 
 /** What the attachments of one partition share. */
 interface Attached {

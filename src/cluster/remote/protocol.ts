@@ -1,6 +1,6 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import type { NodeSession } from './link.js';
-import { NamesOut } from './values.js';
+import type { ByteWriter } from '../../base/bytes.ts';
+import type { NodeSession } from './link.ts';
+import { NamesOut } from './values.ts';
 
 export const PARTITION_SERVICE = 'partition';
 

@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import { readMessages, writeMessages } from './outgoing-codec.js';
-import { readProvenance, writeProvenance } from './provenance-codec.js';
-import { NamesIn, NamesOut } from './values.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import { readMessages, writeMessages } from './outgoing-codec.ts';
+import { readProvenance, writeProvenance } from './provenance-codec.ts';
+import { NamesIn, NamesOut } from './values.ts';
 
 it('carries due times to another node, after what an older node reads', () => {
   const plain = { channel: 'q' as ChannelName, body: new Uint8Array(1) };

@@ -1,7 +1,7 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { OutgoingMessage, Provenance } from '../../core/message.js';
-import { readValue, writeValue } from './values.js';
-import type { Transfer } from '../../core/queue-types.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { OutgoingMessage, Provenance } from '../../core/message.ts';
+import { readValue, writeValue } from './values.ts';
+import type { Transfer } from '../../core/queue-types.ts';
 
 /*
  * Only message events need the provenance, so it comes last in a call's frame, and may be absent. It is a

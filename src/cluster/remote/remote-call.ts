@@ -1,8 +1,8 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Attachment } from './attachment.js';
-import { Ask } from './protocol.js';
-import type { ServedPartition } from './served-partition.js';
-import { readValue, writeValue, type NamesOut } from './values.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Attachment } from './attachment.ts';
+import { Ask } from './protocol.ts';
+import type { ServedPartition } from './served-partition.ts';
+import { readValue, writeValue, type NamesOut } from './values.ts';
 
 /**
  * Declares both sides of a call between nodes whose request is a plain value. The answer is a plain value too, unless the

@@ -4,13 +4,13 @@ import {
   quiet,
   testPartition,
   type TestPartition,
-} from '../../../test/support/cluster/linked-nodes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { MessageView } from '../../core/message-codec.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import type { Delivery, DispatchMode } from '../../core/queue-types.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
+} from '../../../test/support/cluster/linked-nodes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { MessageView } from '../../core/message-codec.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import type { Delivery, DispatchMode } from '../../core/queue-types.ts';
+import { NotHere, type Partition } from '../partitions/partition.ts';
 
 const [channel, other, log, missing] = ['q', 'other', 'log', 'missing'] as [
   ChannelName,

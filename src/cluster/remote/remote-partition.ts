@@ -1,10 +1,10 @@
-import type { BatchLogs } from '../../core/batch-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Commit, CommitResult } from '../../core/commit-types.js';
-import { BrokerError } from '../../core/errors.js';
-import type { GroupLocks, AcquiredLock } from '../../core/lock-types.js';
-import type { AppendOptions, AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
-import type { OutgoingMessage } from '../../core/message.js';
+import type { BatchLogs } from '../../core/batch-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Commit, CommitResult } from '../../core/commit-types.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { GroupLocks, AcquiredLock } from '../../core/lock-types.ts';
+import type { AppendOptions, AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
 import type {
   Consumer,
   Delivery,
@@ -14,7 +14,7 @@ import type {
   SendResult,
   SettleRequest,
   SettleResult,
-} from '../../core/queue-types.js';
+} from '../../core/queue-types.ts';
 import {
   NotHere,
   type ChannelStats,
@@ -22,22 +22,22 @@ import {
   type ClaimAnswer,
   type Partition,
   type PlacedConsumeRequest,
-} from '../partitions/partition.js';
-import { readAppended, readOutcomes, readSettled } from './answer-codec.js';
-import { Attachment, type AnswerReader, type AttachParts } from './attachment.js';
-import { writeCommit } from './commit-codec.js';
-import { writeMessages } from './outgoing-codec.js';
-import { Ask, type WriteBody } from './protocol.js';
-import { writeProvenance } from './provenance-codec.js';
-import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.js';
-import { writeSendOptions, writeSettle, plainLock } from './request-codec.js';
-import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.js';
-import { CALLS, type LockCall } from './calls.js';
-import { ask, untilAborted, type RemoteCall } from './remote-call.js';
-import { routedBatches } from '../partitions/routed-batches.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { ACQUIRE_REQUEST, GROUP_LIST_REQUEST } from './fields/queue-requests.js';
-import { sentFields } from './fields/table.js';
+} from '../partitions/partition.ts';
+import { readAppended, readOutcomes, readSettled } from './answer-codec.ts';
+import { Attachment, type AnswerReader, type AttachParts } from './attachment.ts';
+import { writeCommit } from './commit-codec.ts';
+import { writeMessages } from './outgoing-codec.ts';
+import { Ask, type WriteBody } from './protocol.ts';
+import { writeProvenance } from './provenance-codec.ts';
+import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.ts';
+import { writeSendOptions, writeSettle, plainLock } from './request-codec.ts';
+import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.ts';
+import { CALLS, type LockCall } from './calls.ts';
+import { ask, untilAborted, type RemoteCall } from './remote-call.ts';
+import { routedBatches } from '../partitions/routed-batches.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { ACQUIRE_REQUEST, GROUP_LIST_REQUEST } from './fields/queue-requests.ts';
+import { sentFields } from './fields/table.ts';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with

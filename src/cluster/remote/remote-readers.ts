@@ -1,17 +1,17 @@
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
-import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.js';
-import { beginsActive, NotHere, type PlacedConsumeRequest } from '../partitions/partition.js';
-import { readEvents, type RemoteDelivery } from './answer-codec.js';
-import type { Attachment, ConsumerListener } from './attachment.js';
-import { Ask } from './protocol.js';
-import { leaseMsOf, writeReceive } from './request-codec.js';
-import type { RemoteConsumeRequest } from './served-consumer.js';
-import { writeNumber, writeValue } from './values.js';
-import { SUBSCRIBE_REQUEST } from './fields/log-requests.js';
-import { CONSUME_REQUEST } from './fields/queue-requests.js';
-import { sentFields } from './fields/table.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.ts';
+import { beginsActive, NotHere, type PlacedConsumeRequest } from '../partitions/partition.ts';
+import { readEvents, type RemoteDelivery } from './answer-codec.ts';
+import type { Attachment, ConsumerListener } from './attachment.ts';
+import { Ask } from './protocol.ts';
+import { leaseMsOf, writeReceive } from './request-codec.ts';
+import type { RemoteConsumeRequest } from './served-consumer.ts';
+import { writeNumber, writeValue } from './values.ts';
+import { SUBSCRIBE_REQUEST } from './fields/log-requests.ts';
+import { CONSUME_REQUEST } from './fields/queue-requests.ts';
+import { sentFields } from './fields/table.ts';
 
 export function receive(attachment: Attachment, request: ReceiveRequest): Promise<readonly Delivery[]> {
   const { signal, dispatchMode } = request;

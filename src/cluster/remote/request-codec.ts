@@ -1,6 +1,6 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { GroupLock } from '../../core/lock-types.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { GroupLock } from '../../core/lock-types.ts';
 import type {
   DispatchMode,
   LeaseToken,
@@ -9,16 +9,16 @@ import type {
   Settlement,
   SettleReport,
   SettleRequest,
-} from '../../core/queue-types.js';
-import { PARTITION_LIMITS } from './limits.js';
-import { readMessages, writeMessages } from './outgoing-codec.js';
-import type { NamesIn, NamesOut } from './values.js';
-import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.js';
-import type { ConsumerConnection } from '../../core/ports/observer.js';
-import type { CallNumber } from '../../core/call-types.js';
-import { withCause, withFlags, type FlaggedSettleRequest } from '../../core/released-lease-ends.js';
-import { GROUP_LOCK } from './fields/queue-requests.js';
-import { sentFields } from './fields/table.js';
+} from '../../core/queue-types.ts';
+import { PARTITION_LIMITS } from './limits.ts';
+import { readMessages, writeMessages } from './outgoing-codec.ts';
+import type { NamesIn, NamesOut } from './values.ts';
+import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
+import type { ConsumerConnection } from '../../core/ports/observer.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import { withCause, withFlags, type FlaggedSettleRequest } from '../../core/released-lease-ends.ts';
+import { GROUP_LOCK } from './fields/queue-requests.ts';
+import { sentFields } from './fields/table.ts';
 
 type Mutable<T> = { -readonly [K in keyof T]: T[K] };
 

@@ -1,15 +1,15 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { BrokerError } from '../../core/errors.js';
-import type { Consumer, Delivery, LeaseToken, Receiver } from '../../core/queue-types.js';
-import { beginsActive, NotHere, type ConsumerPlace, type Partition } from '../partitions/partition.js';
-import { viewOf } from './answer-codec.js';
-import { PARTITION_LIMITS } from './limits.js';
-import { forCaller } from './link.js';
-import { Tell, type SessionWriter } from './protocol.js';
-import { writeError } from './values.js';
-import type { ByteWriter } from '../../base/bytes.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { BrokerError } from '../../core/errors.ts';
+import type { Consumer, Delivery, LeaseToken, Receiver } from '../../core/queue-types.ts';
+import { beginsActive, NotHere, type ConsumerPlace, type Partition } from '../partitions/partition.ts';
+import { viewOf } from './answer-codec.ts';
+import { PARTITION_LIMITS } from './limits.ts';
+import { forCaller } from './link.ts';
+import { Tell, type SessionWriter } from './protocol.ts';
+import { writeError } from './values.ts';
+import type { ByteWriter } from '../../base/bytes.ts';
 
 /** The part of a `ConsumeRequest` that is sent to the partition's leader. */
 export interface RemoteConsumeRequest extends Receiver {

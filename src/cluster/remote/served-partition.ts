@@ -1,37 +1,37 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { NumberMap } from '../../base/number-map.js';
-import { BrokerError } from '../../core/errors.js';
-import type { SubscribeRequest } from '../../core/log-types.js';
-import type { Delivery, LeaseToken, SendOutcome, SettleRequest } from '../../core/queue-types.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { SubscribeRequest } from '../../core/log-types.ts';
+import type { Delivery, LeaseToken, SendOutcome, SettleRequest } from '../../core/queue-types.ts';
 import {
   CONSUMER_RETURN_MS,
   NotHere,
   type Claim,
   type ClaimAnswer,
   type LedPartition,
-} from '../partitions/partition.js';
-import * as answers from './answer-codec.js';
-import { readCommit } from './commit-codec.js';
-import { TrackedLocks } from '../partitions/tracked-locks.js';
-import { forCaller, type NodeSession, type SessionListener } from './link.js';
-import { readMessages } from './outgoing-codec.js';
-import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.js';
-import { readCallNumber, readReceive, readSendOptions, readSettle } from './request-codec.js';
-import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.js';
-import { ServedSubscriptions } from './served-subscriptions.js';
-import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.js';
-import { readProvenance, readTransfer } from './provenance-codec.js';
-import { CALLS } from './calls.js';
-import type { RemoteCall } from './remote-call.js';
-import type { CallNumber } from '../../core/call-types.js';
-import type { LeaseHolder } from '../../core/reclaim-types.js';
-import type { Patience } from '../held-calls.js';
-import { requeue } from '../../core/lease-ends.js';
-import type { LostReceives } from './lost-receives.js';
-import type { HolderChecks } from '../holder-checks.js';
+} from '../partitions/partition.ts';
+import * as answers from './answer-codec.ts';
+import { readCommit } from './commit-codec.ts';
+import { TrackedLocks } from '../partitions/tracked-locks.ts';
+import { forCaller, type NodeSession, type SessionListener } from './link.ts';
+import { readMessages } from './outgoing-codec.ts';
+import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.ts';
+import { readCallNumber, readReceive, readSendOptions, readSettle } from './request-codec.ts';
+import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.ts';
+import { ServedSubscriptions } from './served-subscriptions.ts';
+import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.ts';
+import { readProvenance, readTransfer } from './provenance-codec.ts';
+import { CALLS } from './calls.ts';
+import type { RemoteCall } from './remote-call.ts';
+import type { CallNumber } from '../../core/call-types.ts';
+import type { LeaseHolder } from '../../core/reclaim-types.ts';
+import type { Patience } from '../held-calls.ts';
+import { requeue } from '../../core/lease-ends.ts';
+import type { LostReceives } from './lost-receives.ts';
+import type { HolderChecks } from '../holder-checks.ts';
 
 type AnswerWriter<T> = (w: ByteWriter, value: T, names: NamesOut) => void;
 

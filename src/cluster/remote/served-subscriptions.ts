@@ -1,8 +1,8 @@
-import { LinkedMap } from '../../base/linked-map.js';
-import { BrokerError } from '../../core/errors.js';
-import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
-import { NotHere, type Partition } from '../partitions/partition.js';
-import { PARTITION_LIMITS } from './limits.js';
+import { LinkedMap } from '../../base/linked-map.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
+import { NotHere, type Partition } from '../partitions/partition.ts';
+import { PARTITION_LIMITS } from './limits.ts';
 
 /** The log subscriptions of one attachment, by id. */
 export class ServedSubscriptions {

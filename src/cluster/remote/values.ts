@@ -1,6 +1,6 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.js';
-import { asUnknown, isInDoubt, NotHere } from '../partitions/partition.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { BrokerError, TooLarge, type BrokerErrorOptions, type ErrorKind } from '../../core/errors.ts';
+import { asUnknown, isInDoubt, NotHere } from '../partitions/partition.ts';
 
 /**
  * A number is encoded as a varint: `ABSENT`, `DOUBLE` followed by eight bytes, or a non-negative integer plus `WHOLE`.

@@ -1,9 +1,9 @@
-import { ByteReader, type ByteWriter } from '../../base/bytes.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { WriterPool } from '../../base/writer-pool.js';
-import { BrokerError, TooLarge } from '../../core/errors.js';
-import type { BusStream } from '../contract.js';
-import type { LinkLimits } from './limits.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { WriterPool } from '../../base/writer-pool.ts';
+import { BrokerError, TooLarge } from '../../core/errors.ts';
+import type { BusStream } from '../contract.ts';
+import type { LinkLimits } from './limits.ts';
 
 /** A chunk of this size takes no more frames. Most chunks then fit into one NATS message and need no reassembly. */
 const CHUNK_BYTES = 192 << 10;

@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { AcquiredLeadership, Coordinator } from '../contract.js';
-import { pause } from '../held-calls.js';
-import { leadershipNameOf } from '../partitions/leadership-name.js';
+import type { Clock } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { AcquiredLeadership, Coordinator } from '../contract.ts';
+import { pause } from '../held-calls.ts';
+import { leadershipNameOf } from '../partitions/leadership-name.ts';
 
 const POLL_MS = 150;
 

@@ -1,29 +1,29 @@
-import type { IdSource } from '../../base/ids.js';
-import { BrokerError } from '../../core/errors.js';
-import type { PartitionState } from '../../core/recovery/checkpoint.js';
+import type { IdSource } from '../../base/ids.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { PartitionState } from '../../core/recovery/checkpoint.ts';
 import {
   exportStates,
   importStates,
   type PortableStats,
   type PortableItem,
-} from '../../core/recovery/portable.js';
-import { putEntry } from '../../core/recovery/state-copy.js';
-import { emptyState, recoveredState, type StoppedParts } from '../../core/recovery/stopped-state.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import { ON_CONTROLLER, SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
-import { FIRST_CHANNEL_ID } from '../catalog/records.js';
+} from '../../core/recovery/portable.ts';
+import { putEntry } from '../../core/recovery/state-copy.ts';
+import { emptyState, recoveredState, type StoppedParts } from '../../core/recovery/stopped-state.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import { ON_CONTROLLER, SPREADS_BY_DEFAULT } from '../../core/ports/placement.ts';
+import { FIRST_CHANNEL_ID } from '../catalog/records.ts';
 import {
   catalogOf,
   deliverOutboxMessages,
   hasOutboxMessages,
   type RestoreRouting,
-} from './outbox-messages.js';
-import { followCatalog, merge } from './merge.js';
-import { spread, type TargetOf } from './spread.js';
-import { openAll, type StoppedCluster } from './stopped-cluster.js';
-import { CLUSTER_FEATURES, useStoreFeature } from '../../core/ports/store-features.js';
-import { KEY_SPACE } from '../keyed/keys.js';
+} from './outbox-messages.ts';
+import { followCatalog, merge } from './merge.ts';
+import { spread, type TargetOf } from './spread.ts';
+import { openAll, type StoppedCluster } from './stopped-cluster.ts';
+import { CLUSTER_FEATURES, useStoreFeature } from '../../core/ports/store-features.ts';
+import { KEY_SPACE } from '../keyed/keys.ts';
 
 export type { RestoreRouting, TargetOf, StoppedCluster };
 

@@ -1,11 +1,11 @@
-import type { KeyedKind } from '../../core/ports/partition-state.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { CLUSTER_FEATURES, STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
-import type { RegistryStore } from '../../core/registry/registry-store.js';
-import type { RegistryEntry } from '../../core/registry/types.js';
-import { FIRST_CHANNEL_ID, HOLD_KIND, RECORD_KINDS } from '../catalog/records.js';
-import { KEY_SPACE, MOVE_KIND, moveIn, partitionOfKey, routingKeyOf, type Move } from '../keyed/keys.js';
-import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.js';
+import type { KeyedKind } from '../../core/ports/partition-state.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { CLUSTER_FEATURES, STORE_FEATURE_KIND } from '../../core/ports/store-features.ts';
+import type { RegistryStore } from '../../core/registry/registry-store.ts';
+import type { RegistryEntry } from '../../core/registry/types.ts';
+import { FIRST_CHANNEL_ID, HOLD_KIND, RECORD_KINDS } from '../catalog/records.ts';
+import { KEY_SPACE, MOVE_KIND, moveIn, partitionOfKey, routingKeyOf, type Move } from '../keyed/keys.ts';
+import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.ts';
 
 /** The registry kinds that describe how a cluster is partitioned. They mean nothing to another store. */
 const CLUSTER_KINDS: ReadonlySet<string> = new Set([

@@ -1,5 +1,5 @@
-import { isInternal, type ChannelName } from '../../core/channel-name.js';
-import type { PartitionState } from '../../core/recovery/checkpoint.js';
+import { isInternal, type ChannelName } from '../../core/channel-name.ts';
+import type { PartitionState } from '../../core/recovery/checkpoint.ts';
 import {
   copyGroupedQueue,
   copyLog,
@@ -7,12 +7,12 @@ import {
   countOn,
   groupedQueuesOf,
   putEntry,
-} from '../../core/recovery/state-copy.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import { wasInCatalog } from '../catalog/lineage.js';
-import { UnknownChannelError } from '../partitions/unknown-channels.js';
+} from '../../core/recovery/state-copy.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import { wasInCatalog } from '../catalog/lineage.ts';
+import { UnknownChannelError } from '../partitions/unknown-channels.ts';
 import {
   CHANNEL_KINDS,
   RECORD_KINDS,
@@ -20,8 +20,8 @@ import {
   type ChannelRecord,
   type CreatedRecord,
   type SettingsOf,
-} from '../catalog/records.js';
-import { mergedRecords } from './merge-records.js';
+} from '../catalog/records.ts';
+import { mergedRecords } from './merge-records.ts';
 
 /**
  * Updates the states of all partitions (the controller's first) to match the catalog, because a leader may have stopped

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { StoppedJournals } from '../../../test/support/core/stopped-journals.js';
-import { nextTurn } from '../../base/turn.js';
-import type { OpenBroker } from '../../core/broker.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { groupedQueuesOf } from '../../core/recovery/state-copy.js';
-import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
-import { DEFAULT_QUEUE_SETTINGS, type Settlement } from '../../core/queue-types.js';
-import { RECORD_KINDS } from '../catalog/records.js';
-import type { RestoreRouting } from './index.js';
+import { StoppedJournals } from '../../../test/support/core/stopped-journals.ts';
+import { nextTurn } from '../../base/turn.ts';
+import type { OpenBroker } from '../../core/broker.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { groupedQueuesOf } from '../../core/recovery/state-copy.ts';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.ts';
+import { DEFAULT_QUEUE_SETTINGS, type Settlement } from '../../core/queue-types.ts';
+import { RECORD_KINDS } from '../catalog/records.ts';
+import type { RestoreRouting } from './index.ts';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const [SOURCE, TARGET, TOPIC] = [on('source'), on('target'), on('topic')];

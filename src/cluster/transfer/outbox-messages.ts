@@ -1,19 +1,19 @@
-import type { Clock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import { openBroker, type OpenBroker } from '../../core/broker.js';
-import { isInternal, type ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { PartitionState } from '../../core/recovery/checkpoint.js';
-import { groupedQueuesOf } from '../../core/recovery/state-copy.js';
-import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.js';
-import { Catalog, knownBy, recordFact } from '../catalog/catalog.js';
-import type { Fact } from '../catalog/facts.js';
-import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.js';
-import { Reconciler, type ReconcilerParts } from '../partitions/reconciler.js';
-import type { StoppedCluster } from './stopped-cluster.js';
-import type { OwnBroker } from '../../core/own-broker.js';
+import type { Clock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import { openBroker, type OpenBroker } from '../../core/broker.ts';
+import { isInternal, type ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { PartitionState } from '../../core/recovery/checkpoint.ts';
+import { groupedQueuesOf } from '../../core/recovery/state-copy.ts';
+import { CONTROLLER, type PeerPartitions } from '../../core/ports/peer-partitions.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.ts';
+import { Catalog, knownBy, recordFact } from '../catalog/catalog.ts';
+import type { Fact } from '../catalog/facts.ts';
+import { CHANNEL_KINDS, FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelRecord } from '../catalog/records.ts';
+import { Reconciler, type ReconcilerParts } from '../partitions/reconciler.ts';
+import type { StoppedCluster } from './stopped-cluster.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
 
 /** How often the outboxes are polled, and how long delivery may make no progress before the export fails. */
 const POLL_MS = 10;

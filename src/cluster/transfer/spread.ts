@@ -1,8 +1,8 @@
-import type { IdSource } from '../../base/ids.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { EventLog } from '../../core/log/event-log.js';
-import { listedSlots } from '../../core/log/held-copies.js';
-import type { PartitionState } from '../../core/recovery/checkpoint.js';
+import type { IdSource } from '../../base/ids.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { EventLog } from '../../core/log/event-log.ts';
+import { listedSlots } from '../../core/log/held-copies.ts';
+import type { PartitionState } from '../../core/recovery/checkpoint.ts';
 import {
   copyGroupedQueue,
   copyLog,
@@ -10,19 +10,19 @@ import {
   countOn,
   groupedQueuesOf,
   putEntry,
-} from '../../core/recovery/state-copy.js';
-import type { Position } from '../../core/ports/journal.js';
-import { CONTROLLER } from '../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
-import type { GroupedQueue } from '../../core/queue/state/grouped-queue.js';
+} from '../../core/recovery/state-copy.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.ts';
+import type { GroupedQueue } from '../../core/queue/state/grouped-queue.ts';
 import {
   RECORD_KINDS,
   type ChannelKind,
   type ChannelRecord,
   type CreatedRecord,
-} from '../catalog/records.js';
-import { indexInSorted } from '../../base/binary-search.js';
-import { Bodies } from '../../core/recovery/bodies.js';
+} from '../catalog/records.ts';
+import { indexInSorted } from '../../base/binary-search.ts';
+import { Bodies } from '../../core/recovery/bodies.ts';
 
 /** Returns the routing target (`at`) with which a channel would be created in a cluster. */
 export type TargetOf = (kind: ChannelKind, name: ChannelName) => RoutingTarget | undefined;

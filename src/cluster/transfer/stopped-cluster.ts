@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { StoppedParts } from '../../core/recovery/stopped-state.js';
-import type { Journal } from '../../core/ports/journal.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { StoppedParts } from '../../core/recovery/stopped-state.ts';
+import type { Journal } from '../../core/ports/journal.ts';
 
 /** The journals of a cluster that no node serves. */
 export interface StoppedCluster {

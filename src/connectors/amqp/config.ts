@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import type { ListEntry } from '../kit/access/credential-list.js';
-import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './schema.js';
-import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
+import type { ListEntry } from '../kit/access/credential-list.ts';
+import { declaredBindings, declaredExchanges, declaredQueues, inlineDefinitions } from './schema.ts';
+import { allowListSetting } from '../../transport/outgoing/allow-list-setting.ts';
 import {
   choiceSetting,
   commaListSetting,
@@ -16,9 +16,9 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { RABBITMQ_4_DEFAULTS, RABBITMQ_VERSIONS, RULES, UNVERSIONED } from './rabbitmq-versions.js';
-import { filledText, structure, textLike } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { RABBITMQ_4_DEFAULTS, RABBITMQ_VERSIONS, RULES, UNVERSIONED } from './rabbitmq-versions.ts';
+import { filledText, structure, textLike } from '../../input/schemas/shapes.ts';
 
 const CAPABILITIES: readonly string[] = [
   'publisher_confirms',

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
-import type { ProtocolDescription } from '../kit/presentation.js';
-import { replacing } from '../../input/schemas/settings.js';
-import { describeDialect } from './amqp10/descriptor.js';
-import { DELAYS_SUFFIX, amqpConfigSchema, listedUsers } from './config.js';
-import { HEADER_TYPES } from './mapping/header-types.js';
-import { stompConfigSchema, stompListeners } from './stomp/config.js';
-import { encodePattern } from '../kit/access/right-patterns.js';
-import { MIGRATION } from './migration/descriptor.js';
-import { COPY_QUEUE_FEEDS } from './shovels/descriptor.js';
-import { percentDecode } from '../../base/percent.js';
+import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.ts';
+import type { ProtocolDescription } from '../kit/presentation.ts';
+import { replacing } from '../../input/schemas/settings.ts';
+import { describeDialect } from './amqp10/descriptor.ts';
+import { DELAYS_SUFFIX, amqpConfigSchema, listedUsers } from './config.ts';
+import { HEADER_TYPES } from './mapping/header-types.ts';
+import { stompConfigSchema, stompListeners } from './stomp/config.ts';
+import { encodePattern } from '../kit/access/right-patterns.ts';
+import { MIGRATION } from './migration/descriptor.ts';
+import { COPY_QUEUE_FEEDS } from './shovels/descriptor.ts';
+import { percentDecode } from '../../base/percent.ts';
 
 const settings = v.object({
   connectors: v.object({ amqp: replacing(amqpConfigSchema, 'rabbitmq'), stomp: stompConfigSchema }),
@@ -233,28 +233,28 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       return { max, variable: 'CONNECTORS_AMQP_MAX_CONNECTIONS', listing: 'own' };
     },
     load: async ({ connectors }) =>
-      (await import('./protocol.js')).loadProtocol(connectors.amqp, connectors.stomp),
+      (await import('./protocol.ts')).loadProtocol(connectors.amqp, connectors.stomp),
   },
   async loadInboxReader(plan) {
-    const { readMessage } = await import('./bridge/messages.js');
+    const { readMessage } = await import('./bridge/messages.ts');
     return (stored) => readMessage(stored, plan?.exchange);
   },
-  loadServices: () => [import('./cluster/calls.js')],
-  loadStored: async () => (await import('./declared/stored.js')).stored,
+  loadServices: () => [import('./cluster/calls.ts')],
+  loadStored: async () => (await import('./declared/stored.ts')).stored,
   filesReadAtStart: ({ connectors: { amqp } }) =>
     amqp.definitionsFile === ''
       ? []
       : [{ key: 'connectors.amqp.definitionsFile', path: amqp.definitionsFile }],
   foreignVariables: {
     prefix: 'RABBITMQ_',
-    load: async () => (await import('./images/variables.js')).readRabbitMqVariables,
+    load: async () => (await import('./images/variables.ts')).readRabbitMqVariables,
   },
   importer: {
     formats: ['RabbitMQ definitions'],
     migration: MIGRATION,
-    readUsers: async (broker) => (await import('./access/imported-user-list.js')).importedUserList(broker),
-    load: async () => (await import('./declared/importer.js')).importDefinitionsFile,
-    loadTerraform: async () => (await import('./declared/terraform.js')).terraform,
+    readUsers: async (broker) => (await import('./access/imported-user-list.ts')).importedUserList(broker),
+    load: async () => (await import('./declared/importer.ts')).importDefinitionsFile,
+    loadTerraform: async () => (await import('./declared/terraform.ts')).terraform,
   },
 };
 

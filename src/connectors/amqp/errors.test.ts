@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { BrokerError } from '../../core/errors.js';
-import type { ErrorKind } from '../../core/errors.js';
-import { replyErrorOf } from './errors.js';
-import { fitReplyText } from './wire/reply-text.js';
-import { ReplyError } from './wire/reply.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { ErrorKind } from '../../core/errors.ts';
+import { replyErrorOf } from './errors.ts';
+import { fitReplyText } from './wire/reply-text.ts';
+import { ReplyError } from './wire/reply.ts';
 
 describe('reply of a broker error', () => {
   const rows: readonly (readonly [ErrorKind, number, boolean])[] = [

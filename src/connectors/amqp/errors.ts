@@ -1,8 +1,8 @@
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { chosenError, dropsConnection } from '../../core/ports/faults.js';
-import { REPLY_NAMES, ReplyError, type ReplyCode } from './wire/reply.js';
-import type { Refusal } from '../../transport/publishes/publish-ledger.js';
-import { refusalCauseOf, type RefusalCause } from '../../transport/publishes/refusal-causes.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.ts';
+import { chosenError, dropsConnection } from '../../core/ports/faults.ts';
+import { REPLY_NAMES, ReplyError, type ReplyCode } from './wire/reply.ts';
+import type { Refusal } from '../../transport/publishes/publish-ledger.ts';
+import { refusalCauseOf, type RefusalCause } from '../../transport/publishes/refusal-causes.ts';
 
 /**
  * The reply code for each kind of broker error. Operations that know RabbitMQ's exact text throw a

@@ -1,11 +1,11 @@
-import type { HostedProtocol, OpenSession, PortContext } from '../kit/hosting/protocol.js';
-import { peerSession } from '../kit/hosting/sessions.js';
-import { AMQP10_LISTENER } from './amqp10/descriptor.js';
-import type { AmqpConfig } from './config.js';
-import { AmqpConnection } from './connection/connection.js';
-import type { ConnectionContext } from './connection/context.js';
-import { AmqpServer, type AmqpShared } from './server.js';
-import type { StompConfig } from './stomp/config.js';
+import type { HostedProtocol, OpenSession, PortContext } from '../kit/hosting/protocol.ts';
+import { peerSession } from '../kit/hosting/sessions.ts';
+import { AMQP10_LISTENER } from './amqp10/descriptor.ts';
+import type { AmqpConfig } from './config.ts';
+import { AmqpConnection } from './connection/connection.ts';
+import type { ConnectionContext } from './connection/context.ts';
+import { AmqpServer, type AmqpShared } from './server.ts';
+import type { StompConfig } from './stomp/config.ts';
 
 /** Room for method and header frames in a WebSocket message that holds one whole publish. */
 const FRAMES_BYTES = 256 * 1024;
@@ -16,14 +16,14 @@ export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProt
     async sessionsOf(listener, shared, port): Promise<OpenSession> {
       const { amqp } = shared;
       if (listener.startsWith('stomp'))
-        return (await import('./stomp/sessions.js')).stompSessions(listener, { amqp, config: stomp }, port);
+        return (await import('./stomp/sessions.ts')).stompSessions(listener, { amqp, config: stomp }, port);
       if (listener === 'amqp-websocket') return webSockets(amqp, port);
       if (listener === 'amqp-management') {
         const api = await shared.loadManagement();
         return (context) => peerSession(context, api.serve(context.socket));
       }
       if (listener === AMQP10_LISTENER) {
-        const { serveRabbitMq } = await import('./amqp10/dialect.js');
+        const { serveRabbitMq } = await import('./amqp10/dialect.ts');
         return (context) => serveRabbitMq(amqp, context);
       }
       return (context) => peerSession(context, new AmqpConnection(amqp, context.socket, context));
@@ -32,7 +32,7 @@ export function loadProtocol(config: AmqpConfig, stomp: StompConfig): HostedProt
 }
 
 async function webSockets(amqp: ConnectionContext, port: PortContext): Promise<OpenSession> {
-  const { webSocketSessions } = await import('../kit/hosting/web-socket-sessions.js');
+  const { webSocketSessions } = await import('../kit/hosting/web-socket-sessions.ts');
   return webSocketSessions(port, {
     subprotocols: ['amqp'],
     messageBytesMax: amqp.config.maxMessageSize + FRAMES_BYTES,

@@ -1,5 +1,5 @@
 /* What each version of RabbitMQ does, where they differ. The comments name the modules of RabbitMQ's source that say so. */
-import type { OrderingSettings, QueueSettings } from '../../core/queue-types.js';
+import type { OrderingSettings, QueueSettings } from '../../core/queue-types.ts';
 
 export const RABBITMQ_VERSIONS = ['3.13', '4.0', '4.1', '4.2', '4.3', '4.4'] as const;
 export type RabbitMqVersion = (typeof RABBITMQ_VERSIONS)[number];

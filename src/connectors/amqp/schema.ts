@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { writtenAs, type Form } from '../../input/files/form.js';
-import { declarationsSetting, listSetting } from '../../input/schemas/settings.js';
-import { filledText, oneOf, structure, tableOf } from '../../input/schemas/shapes.js';
+import { writtenAs, type Form } from '../../input/files/form.ts';
+import { declarationsSetting, listSetting } from '../../input/schemas/settings.ts';
+import { filledText, oneOf, structure, tableOf } from '../../input/schemas/shapes.ts';
 
 /** Like RabbitMQ, the broker accepts arguments that it does not know, so a misspelt one is only a warning. */
 const argumentsWith = (fields: Readonly<Record<string, Form>>): Form => ({

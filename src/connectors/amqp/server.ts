@@ -1,52 +1,52 @@
-import { within } from '../../base/within.js';
-import { rejoining } from '../../core/errors.js';
-import type { ClientConnection } from '../../transport/net/client-connection.js';
-import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.js';
-import type { CoreHooks } from '../kit/core-hooks.js';
-import type { DeclarationStep } from '../kit/declaration-steps.js';
-import type { ConnectorResources } from '../kit/resources/resources.js';
-import { ConnectorAccess } from './access/connector-access.js';
-import { rulesOf } from './rabbitmq-versions.js';
-import { Limits } from './access/limits.js';
-import type { Occupant } from './model/clients.js';
-import { LocalAccess } from './access/local-access.js';
-import { DirectReplies } from './topology/direct-replies.js';
-import type { AmqpConfig } from './config.js';
-import type { AmqpCounters, ConnectionContext, OpenConnection } from './connection/context.js';
-import { FlushQueue } from './connection/flush-queue.js';
-import { PublishScheduler } from './connection/publish-scheduler.js';
-import type { Api } from './management/api.js';
-import { QueueChannelMapping, PREFIX } from './mapping/queue-channel.js';
-import { clientConnections } from './connection/client-connections.js';
-import { RunningShovels, type AdminContext } from './shovels/running.js';
-import { resourceKey } from './topology/records.js';
-import { saveTopology } from './topology/saved-topology.js';
-import { Topology } from './topology/topology.js';
-import { DelayQueues } from './delays/delay-queues.js';
-import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import type { ApiConnections } from '../../transport/api/listener.js';
-import { createGrants } from '../../core/access/own-authority.js';
-import type { Queue } from './model/types.js';
-import { ImportedUsers } from './access/imported-users.js';
-import type { MigrationSteps } from '../kit/migration.js';
-import { MIGRATION } from './migration/descriptor.js';
-import { awaitedBindings } from './shovels/awaited-bindings.js';
-import { RESET_POINTS } from '../kit/strict-points.js';
-import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
-import { AMQP_VIEW } from './mapping/event-view.js';
-import { ORIGIN_PROTOCOL } from './mapping/message-origin.js';
-import { AMQP_TRANSLATOR } from './mapping/message-groups.js';
-import { deadLetterRouter } from './topology/dead-letter-router.js';
-import { DUE_SCHEME, dueRouter } from './topology/stream-delays.js';
-import { FAULT_ERRORS } from './errors.js';
-import type { ShovelContext } from './shovels/shovel.js';
-import { TRANSIENT } from './topology/sharing.js';
-import { upgradeQueues, upgradeStreams } from './topology/queue-upgrades.js';
-import { dropTransient } from './topology/transient.js';
-import type { IdleQueues } from './topology/idle-queues.js';
-import { expireIdleQueues, localLifetimes } from './topology/queue-lifetimes.js';
-import type { AmqpCluster, ClusterParts } from './cluster/amqp-cluster.js';
-import type { SubscriberQueue } from './bridge/exchange.js';
+import { within } from '../../base/within.ts';
+import { rejoining } from '../../core/errors.ts';
+import type { ClientConnection } from '../../transport/net/client-connection.ts';
+import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.ts';
+import type { CoreHooks } from '../kit/core-hooks.ts';
+import type { DeclarationStep } from '../kit/declaration-steps.ts';
+import type { ConnectorResources } from '../kit/resources/resources.ts';
+import { ConnectorAccess } from './access/connector-access.ts';
+import { rulesOf } from './rabbitmq-versions.ts';
+import { Limits } from './access/limits.ts';
+import type { Occupant } from './model/clients.ts';
+import { LocalAccess } from './access/local-access.ts';
+import { DirectReplies } from './topology/direct-replies.ts';
+import type { AmqpConfig } from './config.ts';
+import type { AmqpCounters, ConnectionContext, OpenConnection } from './connection/context.ts';
+import { FlushQueue } from './connection/flush-queue.ts';
+import { PublishScheduler } from './connection/publish-scheduler.ts';
+import type { Api } from './management/api.ts';
+import { QueueChannelMapping, PREFIX } from './mapping/queue-channel.ts';
+import { clientConnections } from './connection/client-connections.ts';
+import { RunningShovels, type AdminContext } from './shovels/running.ts';
+import { resourceKey } from './topology/records.ts';
+import { saveTopology } from './topology/saved-topology.ts';
+import { Topology } from './topology/topology.ts';
+import { DelayQueues } from './delays/delay-queues.ts';
+import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
+import type { ApiConnections } from '../../transport/api/listener.ts';
+import { createGrants } from '../../core/access/own-authority.ts';
+import type { Queue } from './model/types.ts';
+import { ImportedUsers } from './access/imported-users.ts';
+import type { MigrationSteps } from '../kit/migration.ts';
+import { MIGRATION } from './migration/descriptor.ts';
+import { awaitedBindings } from './shovels/awaited-bindings.ts';
+import { RESET_POINTS } from '../kit/strict-points.ts';
+import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.ts';
+import { AMQP_VIEW } from './mapping/event-view.ts';
+import { ORIGIN_PROTOCOL } from './mapping/message-origin.ts';
+import { AMQP_TRANSLATOR } from './mapping/message-groups.ts';
+import { deadLetterRouter } from './topology/dead-letter-router.ts';
+import { DUE_SCHEME, dueRouter } from './topology/stream-delays.ts';
+import { FAULT_ERRORS } from './errors.ts';
+import type { ShovelContext } from './shovels/shovel.ts';
+import { TRANSIENT } from './topology/sharing.ts';
+import { upgradeQueues, upgradeStreams } from './topology/queue-upgrades.ts';
+import { dropTransient } from './topology/transient.ts';
+import type { IdleQueues } from './topology/idle-queues.ts';
+import { expireIdleQueues, localLifetimes } from './topology/queue-lifetimes.ts';
+import type { AmqpCluster, ClusterParts } from './cluster/amqp-cluster.ts';
+import type { SubscriberQueue } from './bridge/exchange.ts';
 
 /** What the sessions of all AMQP and STOMP listeners share. */
 export interface AmqpShared {
@@ -94,10 +94,10 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   ): Promise<AmqpServer> {
     const { bridge, nodes } = context;
     const peers = nodes?.peers;
-    const code = peers && (await import('./cluster/amqp-cluster.js'));
+    const code = peers && (await import('./cluster/amqp-cluster.ts'));
     return new AmqpServer(context, config, topicExchange, {
       bridgeQueue:
-        bridge?.plan && new (await import('./bridge/exchange.js')).SubscriberQueue(bridge, bridge.plan),
+        bridge?.plan && new (await import('./bridge/exchange.ts')).SubscriberQueue(bridge, bridge.plan),
       joinCluster: peers && code && ((parts) => new code.AmqpCluster(parts, peers)),
     });
   }
@@ -199,7 +199,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async #loadApi(): Promise<Api> {
-    const loaded = await import('./management/api.js');
+    const loaded = await import('./management/api.ts');
     return (this.#api ??= new loaded.Api(
       this.#shared,
       this.#local,
@@ -212,7 +212,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const { host, consolePort, relaxed } = this.#context;
     relaxed.warn('CONNECTORS_AMQP_MANAGEMENT_ENABLE', true, "A client uses RabbitMQ's management API.");
 
-    const { managementConnections } = await import('./management/server.js');
+    const { managementConnections } = await import('./management/server.ts');
     const api = await this.#loadApi();
     this.#stopSampling = api.startSampling();
     return (this.#management = managementConnections(api, host, consolePort));
@@ -239,12 +239,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     const imports =
       definitionsFile !== '' || inlineDefinitions.length > 0
         ? await (
-            await import('./management/definitions/definitions.js')
+            await import('./management/definitions/definitions.ts')
           ).importSteps(this.#shared, this.#local)
         : [];
     const resources =
       exchanges.length + queues.length + bindings.length > 0
-        ? (await import('./declared/topology.js')).topologySteps(this.#shared)
+        ? (await import('./declared/topology.ts')).topologySteps(this.#shared)
         : [];
     return [...(initialVhost === '' ? [] : [vhost]), ...imports, ...resources];
   }
@@ -262,7 +262,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   async #joinBridge(): Promise<void> {
     const { bridge } = this.#context;
     if (bridge?.plan === undefined || this.#bridgeQueue === undefined) return;
-    const { ExchangeEndpoint } = await import('./bridge/exchange.js');
+    const { ExchangeEndpoint } = await import('./bridge/exchange.ts');
     const hasStoredSubscribers = await bridge.plan.loadStoredSubscribers(this.#shared.broker.registry);
     bridge.hasSubscribers ??= hasStoredSubscribers;
     bridge.exchange = new ExchangeEndpoint(this.#shared, this.#bridgeQueue);
@@ -308,8 +308,8 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async loadResources(): Promise<ConnectorResources> {
-    const { runningResources } = await import('./declared/topology.js');
-    const { readAddress } = await import('./declared/addresses.js');
+    const { runningResources } = await import('./declared/topology.ts');
+    const { readAddress } = await import('./declared/addresses.ts');
     return {
       ...runningResources(this.#shared, () => this.servesHere()),
       migration: { product: MIGRATION.product, load: () => (this.#migration ??= this.#loadMigration()) },
@@ -318,7 +318,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 
   async #loadMigration(): Promise<MigrationSteps> {
-    const { migrationSteps } = await import('./migration/target/target.js');
+    const { migrationSteps } = await import('./migration/target/target.ts');
     return migrationSteps(this.#shared, this.#local, () => this.#context.ports.addresses);
   }
 
@@ -372,7 +372,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   async slowMetrics(): Promise<readonly MetricFamily[]> {
     const own = this.#shared.shovels.metrics();
     if (this.#shared.config.rabbitmqMetrics === 'off') return own;
-    const { rabbitMqMetrics } = await import('./management/prometheus.js');
+    const { rabbitMqMetrics } = await import('./management/prometheus.ts');
     return [...own, ...(await rabbitMqMetrics(this.#shared, this.#context))];
   }
 

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../core/strict/points.js';
+import { strictPoints } from '../../core/strict/points.ts';
 
 const DOCS = 'https://www.rabbitmq.com/docs';
 const RELEASE_4_3 =

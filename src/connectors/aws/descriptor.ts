@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import type { ConnectorDescriptor } from '../kit/descriptor.js';
-import { DELAY, type ProtocolDescription, type SendOption } from '../kit/presentation.js';
-import { replacing } from '../../input/schemas/settings.js';
-import { awsConfigSchema } from './config/config.js';
-import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.js';
-import { namespaceSettings } from '../kit/access/namespaces.js';
-import { triggerProblems, triggerSettings } from './config/triggers-schema.js';
-import { NO_REGION } from './config/namespace-schema.js';
+import type { ConnectorDescriptor } from '../kit/descriptor.ts';
+import { DELAY, type ProtocolDescription, type SendOption } from '../kit/presentation.ts';
+import { replacing } from '../../input/schemas/settings.ts';
+import { awsConfigSchema } from './config/config.ts';
+import { EVENT_PREFIXES, EVENTBRIDGE } from './events/descriptor.ts';
+import { namespaceSettings } from '../kit/access/namespaces.ts';
+import { triggerProblems, triggerSettings } from './config/triggers-schema.ts';
+import { NO_REGION } from './config/namespace-schema.ts';
 
 const settings = v.object({
   namespaces: namespaceSettings,
@@ -261,13 +261,13 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       extraPorts: aws.extraPorts.match(/\d+/g)?.map(Number),
       checksRequests: true,
     }),
-    load: async (given) => (await import('./protocol.js')).loadProtocol(given),
+    load: async (given) => (await import('./protocol.ts')).loadProtocol(given),
   },
-  loadServices: () => [import('./sns/publishing/services.js'), import('./events/services.js')],
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadServices: () => [import('./sns/publishing/services.ts'), import('./events/services.ts')],
+  loadStored: async () => (await import('./stored.ts')).stored,
   foreignVariables: {
     prefix: ['LOCALSTACK_', 'GATEWAY_LISTEN', 'EDGE_PORT', 'SQS_ENDPOINT_STRATEGY'],
-    load: async () => (await import('./localstack/variables.js')).readLocalStackVariables,
+    load: async () => (await import('./localstack/variables.ts')).readLocalStackVariables,
   },
   importer: {
     formats: [
@@ -276,9 +276,9 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       'a cdk.out folder',
       'a serverless.yml',
     ],
-    filesIn: async (folder) => (await import('./import/cdk-output.js')).cdkTemplatesIn(folder),
-    load: async () => (await import('./import/index.js')).importAwsFile,
-    loadTerraform: async () => (await import('./import/terraform/index.js')).terraform,
+    filesIn: async (folder) => (await import('./import/cdk-output.ts')).cdkTemplatesIn(folder),
+    load: async () => (await import('./import/index.ts')).importAwsFile,
+    loadTerraform: async () => (await import('./import/terraform/index.ts')).terraform,
   },
 };
 

@@ -1,42 +1,42 @@
-import { Slice } from '../../base/slices.js';
-import { LinkedList } from '../../base/linked-list.js';
-import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
-import { dropsConnection } from '../../core/ports/faults.js';
-import type { HttpExchange } from '../../transport/http1/exchange.js';
-import { Lockstep } from '../../transport/http/lockstep.js';
-import type { AwsRouting } from './cluster/routing.js';
-import { isReservedPath, unservedPath } from './requests/reserved-paths.js';
-import { serviceToRefuse } from './requests/early-authentication.js';
-import { COMMON_ERRORS, toAwsError } from './shared/errors.js';
-import { OperationDurations } from './requests/operation-durations.js';
-import type { CallHost, Exchange } from './requests/request-call.js';
-import { getCallerIdentity } from './sts/operations/get-caller-identity.js';
-import type { OwnPlace } from './shared/urls.js';
-import { AwsError } from './wire/error.js';
+import { Slice } from '../../base/slices.ts';
+import { LinkedList } from '../../base/linked-list.ts';
+import { OVER_BUDGET_TEXT } from '../../base/body-budget.ts';
+import { dropsConnection } from '../../core/ports/faults.ts';
+import type { HttpExchange } from '../../transport/http1/exchange.ts';
+import { Lockstep } from '../../transport/http/lockstep.ts';
+import type { AwsRouting } from './cluster/routing.ts';
+import { isReservedPath, unservedPath } from './requests/reserved-paths.ts';
+import { serviceToRefuse } from './requests/early-authentication.ts';
+import { COMMON_ERRORS, toAwsError } from './shared/errors.ts';
+import { OperationDurations } from './requests/operation-durations.ts';
+import type { CallHost, Exchange } from './requests/request-call.ts';
+import { getCallerIdentity } from './sts/operations/get-caller-identity.ts';
+import type { OwnPlace } from './shared/urls.ts';
+import { AwsError } from './wire/error.ts';
 import {
   reportRefusedEntries,
   reportRefusedRequest,
   unreadOperationOf,
   isSend,
-} from './requests/refused-sends.js';
-import { replyServiceError } from './requests/service-errors.js';
-import type { BatchResult } from './shared/calls/batch.js';
-import { refuseIfUnserved } from './requests/unserved.js';
-import { Signers } from './requests/signers.js';
-import { Calls } from './requests/calls.js';
-import { replyJsonError, SqsJsonRequest } from './requests/protocols/json.js';
-import { LazyServiceRequest } from './requests/protocols/lazy-service.js';
+} from './requests/refused-sends.ts';
+import { replyServiceError } from './requests/service-errors.ts';
+import type { BatchResult } from './shared/calls/batch.ts';
+import { refuseIfUnserved } from './requests/unserved.ts';
+import { Signers } from './requests/signers.ts';
+import { Calls } from './requests/calls.ts';
+import { replyJsonError, SqsJsonRequest } from './requests/protocols/json.ts';
+import { LazyServiceRequest } from './requests/protocols/lazy-service.ts';
 import {
   requestError,
   type ProtocolRequest,
   type RequestContext,
-} from './requests/protocols/protocol-request.js';
-import { FormRequest, replyQueryError } from './requests/protocols/query.js';
-import { MODEL_POINTS } from './models/strict-points.js';
-import { ModelCheckedCalls } from './requests/model-checked-calls.js';
-import type { EndpointContext } from './requests/context.js';
-import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.js';
-import type { Call } from './shared/calls/operation.js';
+} from './requests/protocols/protocol-request.ts';
+import { FormRequest, replyQueryError } from './requests/protocols/query.ts';
+import { MODEL_POINTS } from './models/strict-points.ts';
+import { ModelCheckedCalls } from './requests/model-checked-calls.ts';
+import type { EndpointContext } from './requests/context.ts';
+import { QuotaExceeded, type Quotas } from '../kit/quotas/quota.ts';
+import type { Call } from './shared/calls/operation.ts';
 
 const SMALL_BODY_BYTES_MAX = 16 * 1024;
 /** The number of digits in the last part of a UUID. */
@@ -174,7 +174,7 @@ export class AwsEndpoint implements CallHost {
         true,
         "A client uses LocalStack's /_aws/ routes.",
       );
-      const { serveInspectionRoute } = await import('./inspection/routes.js');
+      const { serveInspectionRoute } = await import('./inspection/routes.ts');
       // Every caller may ask who it is. Each route has its own declaration.
       await serveInspectionRoute(exchange, context.requestId, (parameters) =>
         this.#calls.of(exchange, { service: 'sts', operation: getCallerIdentity }, { input: {} }, parameters),

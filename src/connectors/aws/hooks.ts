@@ -1,17 +1,17 @@
-import type { RegistryRule } from '../../core/access/gatekeeper.js';
-import type { DeliveryGuarantees } from '../../core/ports/faults.js';
-import { PLAIN_VIEW } from '../../core/ports/observer.js';
-import type { CoreHooks, ChannelHooks } from '../kit/core-hooks.js';
-import { SNS_VIEW, SQS_VIEW } from './messages/event-views.js';
-import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './shared/names.js';
-import { GROUP_PREFIX } from './event-model/scheduler/names.js';
-import { DELETED_KIND } from './sqs/queues/deleted-queues.js';
-import { QUEUE_KIND } from './sqs/queues/queue-registry.js';
-import { MOVE_TASKS_KIND } from './sqs/redrive/move-tasks.js';
-import { stored } from './stored.js';
-import { FAULT_ERRORS } from './shared/errors.js';
-import { EVENTS_FAULT_ERRORS } from './shared/events-errors.js';
-import { BUS_PREFIX, ARCHIVE_PREFIX } from './event-model/events/names.js';
+import type { RegistryRule } from '../../core/access/gatekeeper.ts';
+import type { DeliveryGuarantees } from '../../core/ports/faults.ts';
+import { PLAIN_VIEW } from '../../core/ports/observer.ts';
+import type { CoreHooks, ChannelHooks } from '../kit/core-hooks.ts';
+import { SNS_VIEW, SQS_VIEW } from './messages/event-views.ts';
+import { FIFO_SUFFIX, queueChannel, SNS_PREFIX, SQS_PREFIX } from './shared/names.ts';
+import { GROUP_PREFIX } from './event-model/scheduler/names.ts';
+import { DELETED_KIND } from './sqs/queues/deleted-queues.ts';
+import { QUEUE_KIND } from './sqs/queues/queue-registry.ts';
+import { MOVE_TASKS_KIND } from './sqs/redrive/move-tasks.ts';
+import { stored } from './stored.ts';
+import { FAULT_ERRORS } from './shared/errors.ts';
+import { EVENTS_FAULT_ERRORS } from './shared/events-errors.ts';
+import { BUS_PREFIX, ARCHIVE_PREFIX } from './event-model/events/names.ts';
 
 const HOOKS: ChannelHooks = {
   view: {

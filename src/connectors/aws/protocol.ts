@@ -1,9 +1,9 @@
-import type { Http1Server } from '../../transport/http1/server.js';
-import type { HostedProtocol } from '../kit/hosting/protocol.js';
-import { peerSession } from '../kit/hosting/sessions.js';
-import type { AwsSettings } from './descriptor.js';
-import { withNamespaces } from './shared/namespaces.js';
-import { AwsServer } from './server.js';
+import type { Http1Server } from '../../transport/http1/server.ts';
+import type { HostedProtocol } from '../kit/hosting/protocol.ts';
+import { peerSession } from '../kit/hosting/sessions.ts';
+import type { AwsSettings } from './descriptor.ts';
+import { withNamespaces } from './shared/namespaces.ts';
+import { AwsServer } from './server.ts';
 
 export async function loadProtocol({
   connectors: { aws },
@@ -11,7 +11,7 @@ export async function loadProtocol({
   functions,
   triggers,
 }: AwsSettings): Promise<HostedProtocol<Http1Server>> {
-  const loaded = functions.length + triggers.length > 0 ? await import('./triggers/triggers.js') : undefined;
+  const loaded = functions.length + triggers.length > 0 ? await import('./triggers/triggers.ts') : undefined;
   return {
     createServer(context) {
       const running = loaded && new loaded.Triggers(context, { functions, triggers }, aws.webhookAllow);

@@ -1,6 +1,6 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { RegistryView } from '../../core/registry/types.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
 import {
   linkIndex,
   linkTo,
@@ -12,14 +12,14 @@ import {
   type LinkIndexes,
   type Resource,
   type ResourceRouting,
-} from '../kit/resources/resources.js';
-import { isListed } from './shared/access/ownership.js';
-import { topicResource } from './shared/access/requirements.js';
-import type { AwsConfig } from './config/config.js';
-import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.js';
-import { eventResources } from './events/resources.js';
-import { AWS_DECODERS } from './messages/body-decoders.js';
-import { SQS_FORMAT } from './messages/message-format.js';
+} from '../kit/resources/resources.ts';
+import { isListed } from './shared/access/ownership.ts';
+import { topicResource } from './shared/access/requirements.ts';
+import type { AwsConfig } from './config/config.ts';
+import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.ts';
+import { eventResources } from './events/resources.ts';
+import { AWS_DECODERS } from './messages/body-decoders.ts';
+import { SQS_FORMAT } from './messages/message-format.ts';
 import {
   FIFO_SUFFIX,
   BUCKET_EVENTS_CHANNEL,
@@ -29,28 +29,28 @@ import {
   SNS_PREFIX,
   SQS_PREFIX,
   topicArn,
-} from './shared/names.js';
-import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.js';
-import { configFor, namespaceOf, keyOf } from './shared/namespaces.js';
-import { GROUP_PREFIX, DEFAULT_GROUP } from './event-model/scheduler/names.js';
-import { groupQueue, schedulerCollections } from './scheduler/resources.js';
-import { isUnderWay } from './sns/archive/replay-policy.js';
-import { ownedSubscription, subscriptionRunAs } from './sns/subscriptions/owner.js';
+} from './shared/names.ts';
+import { nameOfKey, prefixOfKey } from '../kit/access/namespaces.ts';
+import { configFor, namespaceOf, keyOf } from './shared/namespaces.ts';
+import { GROUP_PREFIX, DEFAULT_GROUP } from './event-model/scheduler/names.ts';
+import { groupQueue, schedulerCollections } from './scheduler/resources.ts';
+import { isUnderWay } from './sns/archive/replay-policy.ts';
+import { ownedSubscription, subscriptionRunAs } from './sns/subscriptions/owner.ts';
 import {
   isPosted,
   readSubscription,
   type Subscription,
   type SubscriptionRecord,
-} from './sns/subscriptions/subscription.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topics/topic-registry.js';
-import { effectiveAttributes } from './sqs/queues/queue-attributes.js';
-import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.js';
-import { runningMoveRunAs } from './sqs/redrive/move-tasks.js';
-import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.js';
-import { queueUrl, queueKeyOfUrl, type QueueLookup } from './shared/urls.js';
-import { functionNameOfArn, LAMBDA } from './functions/function-arn.js';
-import type { ChannelAddress } from '../kit/resources/addresses.js';
-import { ARCHIVE_PREFIX, BUS_PREFIX, DEFAULT_BUS } from './event-model/events/names.js';
+} from './sns/subscriptions/subscription.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicRecord } from './sns/topics/topic-registry.ts';
+import { effectiveAttributes } from './sqs/queues/queue-attributes.ts';
+import { QUEUE_KIND, type QueueRecord } from './sqs/queues/queue-registry.ts';
+import { runningMoveRunAs } from './sqs/redrive/move-tasks.ts';
+import { deadLetterQueueOf } from './sqs/redrive/redrive-policy.ts';
+import { queueUrl, queueKeyOfUrl, type QueueLookup } from './shared/urls.ts';
+import { functionNameOfArn, LAMBDA } from './functions/function-arn.ts';
+import type { ChannelAddress } from '../kit/resources/addresses.ts';
+import { ARCHIVE_PREFIX, BUS_PREFIX, DEFAULT_BUS } from './event-model/events/names.ts';
 
 const ARN = /^arn:[^:]+:(\w+):([^:]*):([^:]*):([a-z-]+\/)?([^:]+)$/;
 /** By an ARN's service and resource type. */
@@ -136,7 +136,7 @@ export function awsResources(
       ...schedulerCollections(registry, config),
     ],
     decoders: AWS_DECODERS,
-    patterns: async () => (await import('./events/patterns/body-patterns.js')).compileBodyPattern,
+    patterns: async () => (await import('./events/patterns/body-patterns.ts')).compileBodyPattern,
     readAddress: (text) => readAddress({ config, queues: { find: (key) => queues.get(key) } }, text),
     find(channel) {
       if (channel.startsWith(SQS_PREFIX)) return queues.get(channel.slice(SQS_PREFIX.length));

@@ -1,54 +1,54 @@
-import { CaptureStore } from './sns/capture/capture-store.js';
-import { warnOfStoredPolicies } from './sns/topics/data-protection-policy.js';
-import type { Timer } from '../../base/clock.js';
-import { browserGuard, type GetKind } from '../../transport/browser-guard/guard.js';
-import type { ConnectorStatus, SavedResources } from '../kit/connector.js';
-import type { DeclarationStep } from '../kit/declaration-steps.js';
-import { resourceSteps } from '../kit/resources/declarations.js';
-import { publicHost } from '../../transport/net/certificate-hosts.js';
-import { inOrder } from '../../transport/http/head-step.js';
-import type { HttpExchange } from '../../transport/http1/exchange.js';
-import { DEFAULT_HTTP_LIMITS } from '../../transport/http1/limits.js';
-import { withOperations, type ConnectorResources } from '../kit/resources/resources.js';
-import { Authentication } from './shared/access/authentication.js';
-import type { AwsConfig } from './config/config.js';
-import { declarationsOf } from './declared/declarations.js';
-import { queueOperations } from './declared/queues.js';
-import { subscriptionOperations, topicOperations } from './declared/topics.js';
-import { eventAbilities } from './events/declared/declarations.js';
-import { AwsEndpoint } from './endpoint.js';
-import { AWS_HOOKS } from './hooks.js';
-import { brokerErrorOf } from './shared/calls/in-process-call.js';
-import { LocalStack } from './localstack/localstack.js';
-import { FIFO_SUFFIX } from './shared/names.js';
-import { configFor, defaultRegion } from './shared/namespaces.js';
-import type { OtherServices } from './other-services/other-services.js';
-import { awsResources } from './resources.js';
-import { groupOperations, scheduleOperations } from './scheduler/declared/operations.js';
-import { saveResources } from './declared/saved-resources.js';
-import { previewPublish } from './sns/publishing/preview.js';
-import { AdminPublisher } from './sns/publishing/admin-publisher.js';
-import { superviseReplays } from './sns/archive/replays.js';
-import { TokenSweeper } from './sns/subscriptions/tokens.js';
-import { TopicRegistry } from './sns/topics/topic-registry.js';
-import { MoveTasks } from './sqs/redrive/move-tasks.js';
-import { QUEUE_KIND, QueueRegistry } from './sqs/queues/queue-registry.js';
-import { ReceiveAttempts } from './sqs/receiving/receive-attempts.js';
-import type { Triggers } from './triggers/triggers.js';
-import { originOf, type OwnPlace } from './shared/urls.js';
-import { Signing } from './sns/webhooks/signing.js';
-import { Webhooks } from './sns/webhooks/webhooks.js';
-import { withAwsRouteEndpoints } from './declared/route-endpoints.js';
-import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { Http1Server } from '../../transport/http1/server.js';
-import { createGrants } from '../../core/access/own-authority.js';
-import { LazyServices } from './requests/lazy-services.js';
-import { PublishGates } from './sns/publishing/publish-gates.js';
-import type { EndpointContext } from './requests/context.js';
-import type { Workers } from './shared/lazy-service.js';
-import { serveFifoPublishes } from './sns/publishing/fifo-forwarding.js';
-import type { PublishContext } from './sns/publishing/context.js';
-import { webhookRules } from './shared/webhook-rules.js';
+import { CaptureStore } from './sns/capture/capture-store.ts';
+import { warnOfStoredPolicies } from './sns/topics/data-protection-policy.ts';
+import type { Timer } from '../../base/clock.ts';
+import { browserGuard, type GetKind } from '../../transport/browser-guard/guard.ts';
+import type { ConnectorStatus, SavedResources } from '../kit/connector.ts';
+import type { DeclarationStep } from '../kit/declaration-steps.ts';
+import { resourceSteps } from '../kit/resources/declarations.ts';
+import { publicHost } from '../../transport/net/certificate-hosts.ts';
+import { inOrder } from '../../transport/http/head-step.ts';
+import type { HttpExchange } from '../../transport/http1/exchange.ts';
+import { DEFAULT_HTTP_LIMITS } from '../../transport/http1/limits.ts';
+import { withOperations, type ConnectorResources } from '../kit/resources/resources.ts';
+import { Authentication } from './shared/access/authentication.ts';
+import type { AwsConfig } from './config/config.ts';
+import { declarationsOf } from './declared/declarations.ts';
+import { queueOperations } from './declared/queues.ts';
+import { subscriptionOperations, topicOperations } from './declared/topics.ts';
+import { eventAbilities } from './events/declared/declarations.ts';
+import { AwsEndpoint } from './endpoint.ts';
+import { AWS_HOOKS } from './hooks.ts';
+import { brokerErrorOf } from './shared/calls/in-process-call.ts';
+import { LocalStack } from './localstack/localstack.ts';
+import { FIFO_SUFFIX } from './shared/names.ts';
+import { configFor, defaultRegion } from './shared/namespaces.ts';
+import type { OtherServices } from './other-services/other-services.ts';
+import { awsResources } from './resources.ts';
+import { groupOperations, scheduleOperations } from './scheduler/declared/operations.ts';
+import { saveResources } from './declared/saved-resources.ts';
+import { previewPublish } from './sns/publishing/preview.ts';
+import { AdminPublisher } from './sns/publishing/admin-publisher.ts';
+import { superviseReplays } from './sns/archive/replays.ts';
+import { TokenSweeper } from './sns/subscriptions/tokens.ts';
+import { TopicRegistry } from './sns/topics/topic-registry.ts';
+import { MoveTasks } from './sqs/redrive/move-tasks.ts';
+import { QUEUE_KIND, QueueRegistry } from './sqs/queues/queue-registry.ts';
+import { ReceiveAttempts } from './sqs/receiving/receive-attempts.ts';
+import type { Triggers } from './triggers/triggers.ts';
+import { originOf, type OwnPlace } from './shared/urls.ts';
+import { Signing } from './sns/webhooks/signing.ts';
+import { Webhooks } from './sns/webhooks/webhooks.ts';
+import { withAwsRouteEndpoints } from './declared/route-endpoints.ts';
+import type { ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
+import { Http1Server } from '../../transport/http1/server.ts';
+import { createGrants } from '../../core/access/own-authority.ts';
+import { LazyServices } from './requests/lazy-services.ts';
+import { PublishGates } from './sns/publishing/publish-gates.ts';
+import type { EndpointContext } from './requests/context.ts';
+import type { Workers } from './shared/lazy-service.ts';
+import { serveFifoPublishes } from './sns/publishing/fifo-forwarding.ts';
+import type { PublishContext } from './sns/publishing/context.ts';
+import { webhookRules } from './shared/webhook-rules.ts';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -113,7 +113,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     this.#endpoint = new AwsEndpoint(this.#services, place);
     if (config.otherServicesUrl !== '')
       this.#loadOtherServices = async () =>
-        new (await import('./other-services/other-services.js')).OtherServices(
+        new (await import('./other-services/other-services.ts')).OtherServices(
           this.#ownServices,
           context.lifetime?.init,
         );
@@ -162,7 +162,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
   }
 
   async join(): Promise<void> {
-    const { AwsRouting } = await import('./cluster/routing.js');
+    const { AwsRouting } = await import('./cluster/routing.ts');
     this.#endpoint.routing = new AwsRouting(this.#services, (exchange) => this.#endpoint.handle(exchange));
     this.#startWorkers();
   }

@@ -1,10 +1,10 @@
-import type { StoredData } from '../kit/descriptor.js';
-import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.js';
-import type { AwsConfig } from './config/config.js';
-import { HANDSHAKE_CHANNEL, SNS_PREFIX } from './shared/names.js';
-import { awsResources } from './resources.js';
-import { sqsNeutralView } from './sqs/messages/message-tags.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import type { StoredData } from '../kit/descriptor.ts';
+import { ON_CONTROLLER, type ChannelTarget } from '../../core/ports/placement.ts';
+import type { AwsConfig } from './config/config.ts';
+import { HANDSHAKE_CHANNEL, SNS_PREFIX } from './shared/names.ts';
+import { awsResources } from './resources.ts';
+import { sqsNeutralView } from './sqs/messages/message-tags.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 
 export const stored: StoredData<{ readonly connectors: { readonly aws: AwsConfig } }> = {
   translators: { aws: sqsNeutralView },

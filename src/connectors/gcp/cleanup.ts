@@ -1,9 +1,9 @@
-import { periodOf, type Timer } from '../../base/clock.js';
-import { GCP_LIMITS } from './config.js';
-import { deleteAbandonedLogs } from './publisher/abandoned-logs.js';
-import { dropAckedMessages } from './publisher/acked-messages.js';
-import type { GcpServices } from './services.js';
-import { Expiration } from './subscriber/expiration.js';
+import { periodOf, type Timer } from '../../base/clock.ts';
+import { GCP_LIMITS } from './config.ts';
+import { deleteAbandonedLogs } from './publisher/abandoned-logs.ts';
+import { dropAckedMessages } from './publisher/acked-messages.ts';
+import type { GcpServices } from './services.ts';
+import { Expiration } from './subscriber/expiration.ts';
 
 /** Periodically removes expired subscriptions, snapshots, logs and messages. */
 export class Cleanup {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { gcpConfigSchema } from './config.js';
+import { gcpConfigSchema } from './config.ts';
 
 describe('settings of Pub/Sub', () => {
   it('have the documented defaults', () => {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { declaredSchemas, declaredSubscriptions, declaredTopics } from './declared/schema.js';
-import { allowListSetting } from '../../transport/outgoing/allow-list-setting.js';
+import { declaredSchemas, declaredSubscriptions, declaredTopics } from './declared/schema.ts';
+import { allowListSetting } from '../../transport/outgoing/allow-list-setting.ts';
 import {
   choiceSetting,
   commaListSetting,
@@ -12,8 +12,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { textLike } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { textLike } from '../../input/schemas/shapes.ts';
 
 export const DEFAULT_PROJECT = 'polymq';
 

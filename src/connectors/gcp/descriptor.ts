@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { GRPC_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
-import type { ProtocolDescription } from '../kit/presentation.js';
-import { inDev, mistakenAt, switchSetting } from '../../input/schemas/settings.js';
-import { gcpConfigSchema } from './config.js';
-import { namespaceSettings } from '../kit/access/namespaces.js';
+import { GRPC_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.ts';
+import type { ProtocolDescription } from '../kit/presentation.ts';
+import { inDev, mistakenAt, switchSetting } from '../../input/schemas/settings.ts';
+import { gcpConfigSchema } from './config.ts';
+import { namespaceSettings } from '../kit/access/namespaces.ts';
 
 const switches = v.object({
   enable: inDev(
@@ -126,19 +126,19 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       extraPorts: connectors.pubSub.extraPorts.match(/\d+/g)?.map(Number),
     }),
     load: async ({ connectors: { gcp, pubSub }, namespaces }) =>
-      (await import('./protocol.js')).loadProtocol(pubSub, gcp.enableReflection, namespaces.enable),
+      (await import('./protocol.ts')).loadProtocol(pubSub, gcp.enableReflection, namespaces.enable),
   },
   // Tools that wait for Google's emulator look for these words.
   announce: ({ connectors }, { host, port }, log) =>
     log.info(`Server started, listening on ${port}`, {
       endpoint: connectors.pubSub.advertisedEndpoint || `${host}:${port}`,
     }),
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadStored: async () => (await import('./stored.ts')).stored,
   async keepFanOut(broker, { isPartitioned }) {
     // Only in a partitioned cluster can a topic be created meanwhile, through another node.
     if (!isPartitioned && !broker.registry.hasKinds('gcp.')) return;
-    const { Catalog } = await import('./registry/catalog.js');
+    const { Catalog } = await import('./registry/catalog.ts');
     new Catalog(broker).open();
   },
-  importer: { loadTerraform: async () => (await import('./import/terraform.js')).terraform },
+  importer: { loadTerraform: async () => (await import('./import/terraform.ts')).terraform },
 };

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { GCP_STATUS, statusOf, STREAM_CLOSED, StatusError } from './errors.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.ts';
+import { GCP_STATUS, statusOf, STREAM_CLOSED, StatusError } from './errors.ts';
 
 describe('errors', () => {
   const rows: [ErrorKind, status][] = [

@@ -1,9 +1,9 @@
-import { sharedError } from '../../base/shared-error.js';
-import { AccessDenied } from '../../core/access/resource.js';
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.js';
-import { status, type GrpcStatus, type StatusCode } from '../../transport/grpc/status-codes.js';
-import { nameOfKey } from '../kit/access/namespaces.js';
+import { sharedError } from '../../base/shared-error.ts';
+import { AccessDenied } from '../../core/access/resource.ts';
+import { BrokerError, type ErrorKind } from '../../core/errors.ts';
+import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.ts';
+import { status, type GrpcStatus, type StatusCode } from '../../transport/grpc/status-codes.ts';
+import { nameOfKey } from '../kit/access/namespaces.ts';
 
 /** Every kind of error as its gRPC status code (google.rpc.Code). */
 export const GCP_STATUS: GrpcErrorTable = {

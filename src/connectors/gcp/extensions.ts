@@ -1,6 +1,6 @@
-import type { SubscriptionInfo, TopicInfo } from './registry/records.js';
-import type { Subscription, Topic } from './wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { PublishedMessage } from './wire/publish.js';
+import type { SubscriptionInfo, TopicInfo } from './registry/records.ts';
+import type { Subscription, Topic } from './wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { PublishedMessage } from './wire/publish.ts';
 
 /**
  * The hooks through which schemas, push and message transforms check resources and process

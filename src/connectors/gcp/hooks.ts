@@ -1,10 +1,10 @@
-import type { CoreHooks } from '../kit/core-hooks.js';
-import { GCP_VIEW } from './messages/message-events.js';
-import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.js';
-import { DEAD_LETTER_SCHEME, exportsOf } from './registry/subscription-rules.js';
-import type { GcpServices } from './services.js';
-import { deadLetterRouter } from './subscriber/dead-letter-router.js';
-import { FAILURE_NAMES } from '../../transport/grpc/status-codes.js';
+import type { CoreHooks } from '../kit/core-hooks.ts';
+import { GCP_VIEW } from './messages/message-events.ts';
+import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.ts';
+import { DEAD_LETTER_SCHEME, exportsOf } from './registry/subscription-rules.ts';
+import type { GcpServices } from './services.ts';
+import { deadLetterRouter } from './subscriber/dead-letter-router.ts';
+import { FAILURE_NAMES } from '../../transport/grpc/status-codes.ts';
 
 const TOPIC_PREFIX = 'gcp.';
 const SUBSCRIPTION_PREFIX = 'gcp.sub.';

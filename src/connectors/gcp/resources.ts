@@ -1,4 +1,4 @@
-import type { RegistryView } from '../../core/registry/types.js';
+import type { RegistryView } from '../../core/registry/types.ts';
 import {
   linkIndex,
   linkTo,
@@ -9,20 +9,20 @@ import {
   type LinkIndexes,
   type Resource,
   type ResourceRouting,
-} from '../kit/resources/resources.js';
-import { PUBSUB_SUBSCRIPTION, PUBSUB_TOPIC } from './declared/kinds.js';
-import { pubsubFormat } from './messages/message-format.js';
-import type { Projects } from './names/projects.js';
-import { pushRunAsUser } from './push/push-owner.js';
+} from '../kit/resources/resources.ts';
+import { PUBSUB_SUBSCRIPTION, PUBSUB_TOPIC } from './declared/kinds.ts';
+import { pubsubFormat } from './messages/message-format.ts';
+import type { Projects } from './names/projects.ts';
+import { pushRunAsUser } from './push/push-owner.ts';
 import {
   SUBSCRIPTION_KIND,
   TOPIC_KIND,
   type SubscriptionRecord,
   type TopicRecord,
-} from './registry/records.js';
-import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.js';
-import { schemaDecoder } from './schemas/body-decoder.js';
-import type { ChannelAddress } from '../kit/resources/addresses.js';
+} from './registry/records.ts';
+import { DELETED_TOPIC, subscriptionChannel, topicChannel } from './names/resource-names.ts';
+import { schemaDecoder } from './schemas/body-decoder.ts';
+import type { ChannelAddress } from '../kit/resources/addresses.ts';
 
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {

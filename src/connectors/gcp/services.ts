@@ -1,22 +1,22 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { Placement } from '../../core/ports/placement.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
-import type { Clients } from '../kit/access/clients.js';
-import type { GcpConfig } from './config.js';
-import type { Extensions } from './extensions.js';
-import type { MessageIdSource } from './messages/message-ids.js';
-import type { AllOperationStats } from './requests/operation-stats.js';
-import type { Catalog } from './registry/catalog.js';
-import type { Snapshots } from './registry/snapshots.js';
-import type { Subscriptions } from './subscriber/subscriptions.js';
-import type { GrowthGate } from './transforms/growth-gate.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import type { Clients } from '../kit/access/clients.ts';
+import type { GcpConfig } from './config.ts';
+import type { Extensions } from './extensions.ts';
+import type { MessageIdSource } from './messages/message-ids.ts';
+import type { AllOperationStats } from './requests/operation-stats.ts';
+import type { Catalog } from './registry/catalog.ts';
+import type { Snapshots } from './registry/snapshots.ts';
+import type { Subscriptions } from './subscriber/subscriptions.ts';
+import type { GrowthGate } from './transforms/growth-gate.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.ts';
 
 /** Totals since the start, which are read when metrics are scraped. */
 export interface GcpCounters {

@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { FanOutTarget } from '../../core/log-types.js';
-import type { StoredData } from '../kit/descriptor.js';
-import type { GcpConfig } from './config.js';
-import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.js';
-import { routeOf } from './registry/catalog.js';
-import { SUBSCRIPTION_KIND, subscriptionInfo, type SubscriptionRecord } from './registry/records.js';
-import { subscriptionChannel, topicChannel } from './names/resource-names.js';
-import { declaresNameTwice } from './names/shared-names.js';
-import { Projects } from './names/projects.js';
-import { gcpResources } from './resources.js';
-import type { OwnBroker } from '../../core/own-broker.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { FanOutTarget } from '../../core/log-types.ts';
+import type { StoredData } from '../kit/descriptor.ts';
+import type { GcpConfig } from './config.ts';
+import { GCP_PROTOCOL, translateOrigin } from './messages/message-mapping.ts';
+import { routeOf } from './registry/catalog.ts';
+import { SUBSCRIPTION_KIND, subscriptionInfo, type SubscriptionRecord } from './registry/records.ts';
+import { subscriptionChannel, topicChannel } from './names/resource-names.ts';
+import { declaresNameTwice } from './names/shared-names.ts';
+import { Projects } from './names/projects.ts';
+import { gcpResources } from './resources.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
 
 export const stored: StoredData<{
   readonly namespaces: { readonly enable: boolean };

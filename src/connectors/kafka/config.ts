@@ -7,12 +7,12 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.js';
-import { accessSettings, AUTO_SUPER_USERS } from './access/config.js';
-import { registrySettings } from './schema-registry/config.js';
-import { externalSchemaRegistry } from './schema-registry/records/config.js';
-import { PARTITIONS_MAX } from './topics/names.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../input/schemas/shapes.ts';
+import { accessSettings, AUTO_SUPER_USERS } from './access/config.ts';
+import { registrySettings } from './schema-registry/config.ts';
+import { externalSchemaRegistry } from './schema-registry/records/config.ts';
+import { PARTITIONS_MAX } from './topics/names.ts';
 
 export const DEFAULT_PORT = 9092;
 export const DEFAULT_TLS_PORT = 9093;

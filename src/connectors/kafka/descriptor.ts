@@ -1,12 +1,12 @@
-import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.js';
-import { namesSuperUsers } from './access/config.js';
-import { settings, type KafkaConfig } from './config.js';
-import { listenerProblems, listenersOf } from './network/listeners.js';
-import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.js';
-import { shownAddress } from './schema-registry/records/config.js';
-import { encodeId, PREFIX, resourceOfChannel, TOPIC_KIND, topicOfChannel } from './topics/names.js';
-import { encodePattern } from '../kit/access/right-patterns.js';
-import type { OwningEntry } from '../kit/channel-prefixes.js';
+import { HTTP_CONNECTIONS, type ConnectorDescriptor } from '../kit/descriptor.ts';
+import { namesSuperUsers } from './access/config.ts';
+import { settings, type KafkaConfig } from './config.ts';
+import { listenerProblems, listenersOf } from './network/listeners.ts';
+import { REGISTRY_LISTENER, registryListener } from './schema-registry/config.ts';
+import { shownAddress } from './schema-registry/records/config.ts';
+import { encodeId, PREFIX, resourceOfChannel, TOPIC_KIND, topicOfChannel } from './topics/names.ts';
+import { encodePattern } from '../kit/access/right-patterns.ts';
+import type { OwningEntry } from '../kit/channel-prefixes.ts';
 
 const TOPICS: OwningEntry = {
   registryKind: TOPIC_KIND,
@@ -109,7 +109,7 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     ),
   foreignVariables: {
     prefix: 'KAFKA_',
-    load: async () => (await import('./images/read-variables.js')).readImageVariables,
+    load: async () => (await import('./images/read-variables.ts')).readImageVariables,
   },
   guardSwitches: { 'connectors.kafka.authorizer': 'connectors.kafka.acls' },
   login: {
@@ -163,12 +163,12 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       variable: 'CONNECTORS_KAFKA_MAX_CONNECTIONS',
     }),
     load: async ({ connectors }, isPartitioned) =>
-      (await import('./protocol.js')).loadProtocol(connectors.kafka, isPartitioned),
+      (await import('./protocol.ts')).loadProtocol(connectors.kafka, isPartitioned),
   },
-  loadServices: () => [import('./partitioned/calls.js'), import('./share/services.js')],
-  loadStored: async () => (await import('./stored.js')).loadStored(),
+  loadServices: () => [import('./partitioned/calls.ts'), import('./share/services.ts')],
+  loadStored: async () => (await import('./stored.ts')).loadStored(),
   importer: {
     keyFields: { 'connectors.kafka.quotas': ['user', 'clientId'] },
-    loadTerraform: async () => (await import('./topics/terraform.js')).terraform,
+    loadTerraform: async () => (await import('./topics/terraform.ts')).terraform,
   },
 };

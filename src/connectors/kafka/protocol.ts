@@ -1,40 +1,40 @@
-import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
-import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.js';
-import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { declarationsIn, resourceSteps, type Declaration } from '../kit/resources/declarations.js';
-import { Authorizer } from './access/authorizer.js';
-import { accessDeclarations } from './access/declared.js';
-import { Compactor } from './compaction/compactor.js';
-import type { KafkaConfig } from './config.js';
-import { LeaderWaits } from './network/leader-waits.js';
-import { GroupCoordinator } from './groups/coordinator.js';
-import { groupOperations } from './groups/operations.js';
-import { Brokers } from './network/brokers.js';
-import { whileLeading } from './network/while-leading.js';
-import { admittingTranslator } from './records/admission.js';
-import { FORMAT } from './records/translator.js';
-import { HANDLERS } from './requests/index.js';
-import { sampleGroups } from './resources/group-samples.js';
-import { lagMetrics } from './resources/metrics.js';
-import { runningResources } from './resources/operations.js';
-import { REGISTRY_LISTENER } from './schema-registry/config.js';
-import { RegistryService } from './schema-registry/service.js';
-import { keepingSchemas } from './schema-registry/store/reset.js';
-import { KafkaSession } from './session/session.js';
-import { newCounters, type Shared } from './shared.js';
-import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.js';
-import { Resets } from './testing/resets.js';
-import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.js';
-import { findTopic, Topics } from './topics/topics.js';
-import { TransactionCoordinator } from './transactions/coordinator.js';
-import { transactionOperations } from './transactions/operations.js';
-import { TRANSACTION_KIND } from './transactions/transaction.js';
-import { RecordTraces } from './tracing/record-traces.js';
-import { Logins } from '../kit/access/logins.js';
-import { ErrorCode } from './wire/errors.js';
-import { GroupSettings } from './groups/group-settings.js';
-import { Shares } from './share/shares.js';
-import { windowHooks } from './share/window-hooks.js';
+import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.ts';
+import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.ts';
+import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
+import { declarationsIn, resourceSteps, type Declaration } from '../kit/resources/declarations.ts';
+import { Authorizer } from './access/authorizer.ts';
+import { accessDeclarations } from './access/declared.ts';
+import { Compactor } from './compaction/compactor.ts';
+import type { KafkaConfig } from './config.ts';
+import { LeaderWaits } from './network/leader-waits.ts';
+import { GroupCoordinator } from './groups/coordinator.ts';
+import { groupOperations } from './groups/operations.ts';
+import { Brokers } from './network/brokers.ts';
+import { whileLeading } from './network/while-leading.ts';
+import { admittingTranslator } from './records/admission.ts';
+import { FORMAT } from './records/translator.ts';
+import { HANDLERS } from './requests/index.ts';
+import { sampleGroups } from './resources/group-samples.ts';
+import { lagMetrics } from './resources/metrics.ts';
+import { runningResources } from './resources/operations.ts';
+import { REGISTRY_LISTENER } from './schema-registry/config.ts';
+import { RegistryService } from './schema-registry/service.ts';
+import { keepingSchemas } from './schema-registry/store/reset.ts';
+import { KafkaSession } from './session/session.ts';
+import { newCounters, type Shared } from './shared.ts';
+import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.ts';
+import { Resets } from './testing/resets.ts';
+import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.ts';
+import { findTopic, Topics } from './topics/topics.ts';
+import { TransactionCoordinator } from './transactions/coordinator.ts';
+import { transactionOperations } from './transactions/operations.ts';
+import { TRANSACTION_KIND } from './transactions/transaction.ts';
+import { RecordTraces } from './tracing/record-traces.ts';
+import { Logins } from '../kit/access/logins.ts';
+import { ErrorCode } from './wire/errors.ts';
+import { GroupSettings } from './groups/group-settings.ts';
+import { Shares } from './share/shares.ts';
+import { windowHooks } from './share/window-hooks.ts';
 
 const HOOKS: Omit<CoreHooks, 'channels' | 'translators'> = {
   registryRules: { [TOPIC_KIND]: (name) => [{ kind: 'log', access: 'manage', channel: channelOf(name) }] },
@@ -54,7 +54,7 @@ export async function loadProtocol(
   config: KafkaConfig,
   isPartitioned: boolean,
 ): Promise<HostedProtocol<Shared>> {
-  const cluster = isPartitioned ? await import('./partitioned/coordinators.js') : undefined;
+  const cluster = isPartitioned ? await import('./partitioned/coordinators.ts') : undefined;
   return {
     createServer(context) {
       const groups = new GroupCoordinator(config, context);
@@ -65,7 +65,7 @@ export async function loadProtocol(
     },
     sessionsOf: (listener, shared, port) =>
       listener === REGISTRY_LISTENER
-        ? import('./schema-registry/http/server.js').then(({ registrySessions }) =>
+        ? import('./schema-registry/http/server.ts').then(({ registrySessions }) =>
             registrySessions(shared, port),
           )
         : (context) => new KafkaSession(context, shared, HANDLERS),

@@ -1,20 +1,20 @@
-import type { Authorizer } from './access/authorizer.js';
-import type { KafkaConfig } from './config.js';
-import type { GroupOperations } from './groups/operations.js';
-import type { Brokers } from './network/brokers.js';
-import type { LeaderWaits } from './network/leader-waits.js';
-import type { InjectedFaults } from './testing/injected-faults.js';
-import type { Resets } from './testing/resets.js';
-import type { Topics } from './topics/topics.js';
-import type { TransactionOperations } from './transactions/operations.js';
-import type { RecordTraces } from './tracing/record-traces.js';
-import type { RegistryService } from './schema-registry/service.js';
-import type { Logins } from '../kit/access/logins.js';
-import type { Quotas } from '../kit/quotas/quota.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
-import type { PartitionedCoordinators } from './partitioned/coordinators.js';
-import type { GroupSettings } from './groups/group-settings.js';
-import type { Shares } from './share/shares.js';
+import type { Authorizer } from './access/authorizer.ts';
+import type { KafkaConfig } from './config.ts';
+import type { GroupOperations } from './groups/operations.ts';
+import type { Brokers } from './network/brokers.ts';
+import type { LeaderWaits } from './network/leader-waits.ts';
+import type { InjectedFaults } from './testing/injected-faults.ts';
+import type { Resets } from './testing/resets.ts';
+import type { Topics } from './topics/topics.ts';
+import type { TransactionOperations } from './transactions/operations.ts';
+import type { RecordTraces } from './tracing/record-traces.ts';
+import type { RegistryService } from './schema-registry/service.ts';
+import type { Logins } from '../kit/access/logins.ts';
+import type { Quotas } from '../kit/quotas/quota.ts';
+import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import type { PartitionedCoordinators } from './partitioned/coordinators.ts';
+import type { GroupSettings } from './groups/group-settings.ts';
+import type { Shares } from './share/shares.ts';
 
 /** What all sessions have in common. Nothing here checks access rules, so a request's handler does that first. */
 export interface Shared {

@@ -1,7 +1,7 @@
-import type { StoredData } from '../kit/descriptor.js';
-import type { KafkaConfig } from './config.js';
-import { FORMAT, translator } from './records/translator.js';
-import { storedResources } from './resources/collections.js';
+import type { StoredData } from '../kit/descriptor.ts';
+import type { KafkaConfig } from './config.ts';
+import { FORMAT, translator } from './records/translator.ts';
+import { storedResources } from './resources/collections.ts';
 
 export async function loadStored(): Promise<
   StoredData<{ readonly connectors: { readonly kafka: KafkaConfig } }>

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../core/strict/points.js';
+import { strictPoints } from '../../core/strict/points.ts';
 
 const RECORDED = 'The answer of Kafka 4.4';
 

@@ -1,8 +1,8 @@
-import type { StateQueueTest } from '../../core/queue-stats-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { BrokerView } from '../../core/broker-api.js';
-import { BrokerError } from '../../core/errors.js';
-import type { RegistryEntry, RegistryView } from '../../core/registry/types.js';
+import type { StateQueueTest } from '../../core/queue-stats-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { BrokerView } from '../../core/broker-api.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { RegistryEntry, RegistryView } from '../../core/registry/types.ts';
 
 /** The start of the channel names of one kind of resource. */
 export interface ChannelPrefix {

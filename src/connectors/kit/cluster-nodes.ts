@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.js';
-import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.js';
-import type { DeletionHolds } from '../../core/ports/deletion-holds.js';
-import type { Clock } from '../../base/clock.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
+import type { MessageSelector, ResourceAlarm } from '../../core/queue-types.ts';
+import type { ClusterLayout, Endpoint } from '../../core/ports/cluster-layout.ts';
+import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
 
 export type { ClusterLayout, Endpoint };
 

@@ -1,13 +1,13 @@
-import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { Translator } from '../../core/message.js';
-import type { DeliveryGuarantees, ErrorChoices, FaultKind } from '../../core/ports/faults.js';
-import type { MessageEvents, ProtocolView } from '../../core/ports/observer.js';
-import type { DeadLetterRouter } from '../../core/dead-letter-types.js';
-import { belongsTo, type ChannelPrefix } from './channel-prefixes.js';
-import type { OwnBroker } from '../../core/own-broker.js';
-import type { FindConsumers } from '../../core/ports/consumers.js';
+import type { Gatekeeper, RegistryRule } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { Translator } from '../../core/message.ts';
+import type { DeliveryGuarantees, ErrorChoices, FaultKind } from '../../core/ports/faults.ts';
+import type { MessageEvents, ProtocolView } from '../../core/ports/observer.ts';
+import type { DeadLetterRouter } from '../../core/dead-letter-types.ts';
+import { belongsTo, type ChannelPrefix } from './channel-prefixes.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import type { FindConsumers } from '../../core/ports/consumers.ts';
 
 /** What the core must know of a protocol. All parts but `faultErrors` are required, so that leaving one empty is a decision. */
 export interface CoreHooks {

@@ -1,4 +1,4 @@
-import { describeError } from '../../core/errors.js';
+import { describeError } from '../../core/errors.ts';
 
 /**
  * One declaration of the configuration, ready to be applied. Its owner only lists it. The host decides whether it is applied to the store or

@@ -1,7 +1,7 @@
-import type { ForeignFile } from './importer.js';
-import { ContentError } from '../../input/files/problem.js';
-import { readTextFile } from '../../input/files/read-file.js';
-import { parseYaml } from '../../input/files/yaml.js';
+import type { ForeignFile } from './importer.ts';
+import { ContentError } from '../../input/files/problem.ts';
+import { readTextFile } from '../../input/files/read-file.ts';
+import { parseYaml } from '../../input/files/yaml.ts';
 
 /** Values that YAML aliases may add. It is lower than for other files, because each value can become a resource to check and print. */
 const ALIASED_VALUES_MAX = 100_000;

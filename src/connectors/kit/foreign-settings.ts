@@ -1,4 +1,4 @@
-import type { Environment } from '../../input/files/variables.js';
+import type { Environment } from '../../input/files/variables.ts';
 
 /** A setting's value that comes from the variables of another product. */
 export interface ForeignValue {

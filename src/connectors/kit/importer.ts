@@ -1,10 +1,10 @@
-import type { ContentError } from '../../input/files/problem.js';
-import type { Environment } from '../../input/files/variables.js';
-import type { Table } from '../../input/schemas/read.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ImportedUserList } from './access/identity.js';
-import type { TerraformMapping } from './terraform.js';
-import type { MigrationCommand } from './migration.js';
+import type { ContentError } from '../../input/files/problem.ts';
+import type { Environment } from '../../input/files/variables.ts';
+import type { Table } from '../../input/schemas/read.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ImportedUserList } from './access/identity.ts';
+import type { TerraformMapping } from './terraform.ts';
+import type { MigrationCommand } from './migration.ts';
 
 /** What the user says about files whose content depends on it. */
 export interface ImportOptions {

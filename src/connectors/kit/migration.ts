@@ -1,7 +1,7 @@
 // `polymq migrate PRODUCT` has two halves, both in a connector: the command, and the steps that it asks the broker for. See ADR-0080.
-import type { Clock } from '../../base/clock.js';
-import type { Origin } from '../../core/access/resource.js';
-import type { Environment } from '../../input/files/variables.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Origin } from '../../core/access/resource.ts';
+import type { Environment } from '../../input/files/variables.ts';
 
 export interface MigrationCommand {
   readonly product: string;

@@ -1,5 +1,5 @@
-import { BrokerError, isOutage } from '../../core/errors.js';
-import { InjectedFault } from '../../core/ports/faults.js';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import { InjectedFault } from '../../core/ports/faults.ts';
 
 /** Whether the error is an outage that a new connection gets past. A resource alarm and an injected error keep their own answers. */
 export function needsReconnect(caught: unknown): boolean {

@@ -1,4 +1,4 @@
-import type { Log } from '../../base/log.js';
+import type { Log } from '../../base/log.ts';
 
 /** Clients choose the names in a problem. */
 const PROBLEM_CHARS_MAX = 1_000;

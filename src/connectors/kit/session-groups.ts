@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { QueueLookup } from '../../core/group-names.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { QueueLookup } from '../../core/group-names.ts';
 
 /*
  * The receivers of a queue with sessions lock one message group at a time, and never see a message outside a group. Protocols that

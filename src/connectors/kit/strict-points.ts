@@ -1,4 +1,4 @@
-import { strictPoints } from '../../core/strict/points.js';
+import { strictPoints } from '../../core/strict/points.ts';
 
 /** The test kit's points that connectors apply too. */
 export const RESET_POINTS = strictPoints('Test kit', {

@@ -1,4 +1,4 @@
-import type { ImportedFile, ImportOptions } from './importer.js';
+import type { ImportedFile, ImportOptions } from './importer.ts';
 
 /** A resource, a provider's configuration, or a block inside one. An argument that is null counts as absent. */
 export interface TerraformBlock {

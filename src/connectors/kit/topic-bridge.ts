@@ -1,8 +1,8 @@
 /** Joins the topics of one connector with an exchange of another. Both run on the controller's leader. See docs/adr/0060. */
-import type { ChannelName } from '../../core/channel-name.js';
-import type { OutgoingMessage, StoredMessage } from '../../core/message.js';
-import type { RegistryView } from '../../core/registry/types.js';
-import type { PortableMessage } from './portable/message.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { OutgoingMessage, StoredMessage } from '../../core/message.ts';
+import type { RegistryView } from '../../core/registry/types.ts';
+import type { PortableMessage } from './portable/message.ts';
 
 /** The bridge that the configuration asks for. */
 export interface BridgePlan {

@@ -1,10 +1,10 @@
 // A log's reader gets the events of that one log. The name of a topic with several partitions is that of its first log, so a client that
 // reads it would silently miss the other partitions.
-import type { Broker, BrokerView } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { FIRST_PART_SUFFIX } from '../../core/group-names.js';
-import type { LogStats, LogSubscription, SubscribeRequest } from '../../core/log-types.js';
+import type { Broker, BrokerView } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { FIRST_PART_SUFFIX } from '../../core/group-names.ts';
+import type { LogStats, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
 
 /** The batch log that a name stands for as a whole. Undefined for a plain log, and for a name that chooses one partition. */
 function wholeLogOf(broker: BrokerView, name: ChannelName): LogStats | undefined {

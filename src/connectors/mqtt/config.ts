@@ -10,8 +10,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, structure, tableOf, whole } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, structure, tableOf, whole } from '../../input/schemas/shapes.ts';
 
 export const DEFAULT_PORTS = { plain: 1883, tls: 8883, webSocket: 8083 } as const;
 

@@ -1,8 +1,8 @@
-import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
-import type { ProtocolDescription } from '../kit/presentation.js';
-import { DEFAULT_PORTS, settings } from './config.js';
-import { feeds, INBOX_CHANNEL, PREFIX, QUEUE_KIND, STATE_CHANNEL } from './topics/names.js';
-import { rights } from './topics/rights.js';
+import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.ts';
+import type { ProtocolDescription } from '../kit/presentation.ts';
+import { DEFAULT_PORTS, settings } from './config.ts';
+import { feeds, INBOX_CHANNEL, PREFIX, QUEUE_KIND, STATE_CHANNEL } from './topics/names.ts';
+import { rights } from './topics/rights.ts';
 
 const SEND_PROPERTIES = [
   { name: 'qos', label: 'QoS', help: '0, 1 or 2. The default is 1.' },
@@ -72,7 +72,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       exchange: mqtt.exchange,
       inbox: INBOX_CHANNEL,
       loadStoredSubscribers: async (registry) =>
-        (await import('./bridge/stored-subscribers.js')).storedSubscribers(mqtt, registry),
+        (await import('./bridge/stored-subscribers.ts')).storedSubscribers(mqtt, registry),
     };
   },
   listeners: ({ connectors: { mqtt } }) => [
@@ -148,7 +148,7 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       max: connectors.mqtt.maxConnections,
       variable: 'CONNECTORS_MQTT_MAX_CONNECTIONS',
     }),
-    load: async ({ connectors }) => (await import('./protocol.js')).loadProtocol(connectors.mqtt),
+    load: async ({ connectors }) => (await import('./protocol.ts')).loadProtocol(connectors.mqtt),
   },
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadStored: async () => (await import('./stored.ts')).stored,
 };

@@ -1,9 +1,9 @@
-import { BrokerError, kindForClient, type ErrorKind } from '../../core/errors.js';
-import { MqttError, REASON } from './wire/reasons.js';
-import { QuotaExceeded } from '../kit/quotas/quota.js';
-import { chosenError } from '../../core/ports/faults.js';
-import type { ClientFailure } from '../../core/ports/setbacks.js';
-import { isBrokersDoing } from '../kit/reconnect.js';
+import { BrokerError, kindForClient, type ErrorKind } from '../../core/errors.ts';
+import { MqttError, REASON } from './wire/reasons.ts';
+import { QuotaExceeded } from '../kit/quotas/quota.ts';
+import { chosenError } from '../../core/ports/faults.ts';
+import type { ClientFailure } from '../../core/ports/setbacks.ts';
+import { isBrokersDoing } from '../kit/reconnect.ts';
 
 /** The packets that can carry a failure. Each has its own set of reason codes. */
 type Answer = 'connack' | 'puback' | 'suback' | 'disconnect';

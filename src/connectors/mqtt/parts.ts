@@ -1,19 +1,19 @@
-import { realTime } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { ServerContext } from '../kit/hosting/protocol.js';
-import type { MqttConfig } from './config.js';
-import { newCounters, Traffic, type Counters } from './counters.js';
-import type { SubscriptionTree } from './publishing/subscriber.js';
-import { Queues } from './store/queues.js';
-import { Retained } from './store/retained.js';
-import { StateMap } from './store/state-map.js';
-import { Writer } from './store/writer.js';
-import { FilterTree } from './topics/filter-tree.js';
-import { RecentTopics } from './topics/recent-topics.js';
-import { createGrants } from '../../core/access/own-authority.js';
-import type { Grants } from '../../core/access/grants.js';
-import type { Broker } from '../../core/broker-api.js';
-import { withFaults } from '../kit/access/with-faults.js';
+import { realTime } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { ServerContext } from '../kit/hosting/protocol.ts';
+import type { MqttConfig } from './config.ts';
+import { newCounters, Traffic, type Counters } from './counters.ts';
+import type { SubscriptionTree } from './publishing/subscriber.ts';
+import { Queues } from './store/queues.ts';
+import { Retained } from './store/retained.ts';
+import { StateMap } from './store/state-map.ts';
+import { Writer } from './store/writer.ts';
+import { FilterTree } from './topics/filter-tree.ts';
+import { RecentTopics } from './topics/recent-topics.ts';
+import { createGrants } from '../../core/access/own-authority.ts';
+import type { Grants } from '../../core/access/grants.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { withFaults } from '../kit/access/with-faults.ts';
 
 /** Clients decide how often work fails, so each warning is logged at most this often. */
 const WARNING_MS = 10_000;

@@ -1,13 +1,13 @@
-import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.js';
-import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import type { MqttConfig } from './config.js';
-import { Connection } from './connection/connection.js';
-import { TRANSLATORS, VIEW } from './messages/view.js';
-import { createParts } from './parts.js';
-import { TOPIC } from './resources/kinds.js';
-import { declarationsOf, restoreDeclaredRetained, runningResources } from './resources/operations.js';
-import { Services } from './services.js';
-import type { Shared } from './shared.js';
+import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.ts';
+import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
+import type { MqttConfig } from './config.ts';
+import { Connection } from './connection/connection.ts';
+import { TRANSLATORS, VIEW } from './messages/view.ts';
+import { createParts } from './parts.ts';
+import { TOPIC } from './resources/kinds.ts';
+import { declarationsOf, restoreDeclaredRetained, runningResources } from './resources/operations.ts';
+import { Services } from './services.ts';
+import type { Shared } from './shared.ts';
 import {
   PREFIX,
   QUEUE_KIND,
@@ -16,20 +16,20 @@ import {
   shareChannel,
   topicChannel,
   topicOfChannel,
-} from './topics/names.js';
-import { Logins } from '../kit/access/logins.js';
-import { resourceSteps } from '../kit/resources/declarations.js';
-import { FAULT_ERRORS } from './errors.js';
-import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.js';
-import { matcherOf, parseFilter, sampleTopic } from './topics/filters.js';
-import type { MqttSession } from './sessions/session.js';
+} from './topics/names.ts';
+import { Logins } from '../kit/access/logins.ts';
+import { resourceSteps } from '../kit/resources/declarations.ts';
+import { FAULT_ERRORS } from './errors.ts';
+import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.ts';
+import { matcherOf, parseFilter, sampleTopic } from './topics/filters.ts';
+import type { MqttSession } from './sessions/session.ts';
 
 export function loadProtocol(config: MqttConfig): HostedProtocol<Shared> {
   return {
     createServer: (context) => createServer(config, context),
     sessionsOf: async (listener, shared, port) =>
       listener === 'mqtt-ws'
-        ? (await import('./connection/web-sockets.js')).webSockets(port, shared)
+        ? (await import('./connection/web-sockets.ts')).webSockets(port, shared)
         : (context) => new Connection(context, shared, context.socket),
   };
 }

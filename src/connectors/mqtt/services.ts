@@ -1,23 +1,23 @@
 /** Assembles the connector's services, and brings them in line with the store at the start and after a reset. */
-import type { MetricFamily } from '../kit/connector.js';
-import { nameOf } from '../../core/access/principal.js';
-import { Inbox } from './bridge/inbox.js';
-import { KubeMqMapping } from './kubemq/mapping.js';
-import { unpack } from './messages/packed.js';
-import type { Parts } from './parts.js';
-import { Publisher } from './publishing/publisher.js';
-import { InternalSubscriptions } from './publishing/internal-subscriptions.js';
-import { WILL_KEY, Wills, type Will } from './publishing/wills.js';
-import type { MqttSession, SessionRecord } from './sessions/session.js';
-import { Sessions } from './sessions/sessions.js';
-import { Shares } from './sessions/shares.js';
-import { Subscriptions } from './sessions/subscriptions.js';
-import { recordsWith } from './store/queues.js';
-import { RETAINED_KEY, type RetainedMessage } from './store/retained.js';
-import { deleteState } from './store/state-map.js';
-import { SESSION_PREFIX } from './topics/names.js';
-import { RetainedReplays } from './publishing/retained-replays.js';
-import { SystemTopics } from './publishing/system-topics.js';
+import type { MetricFamily } from '../kit/connector.ts';
+import { nameOf } from '../../core/access/principal.ts';
+import { Inbox } from './bridge/inbox.ts';
+import { KubeMqMapping } from './kubemq/mapping.ts';
+import { unpack } from './messages/packed.ts';
+import type { Parts } from './parts.ts';
+import { Publisher } from './publishing/publisher.ts';
+import { InternalSubscriptions } from './publishing/internal-subscriptions.ts';
+import { WILL_KEY, Wills, type Will } from './publishing/wills.ts';
+import type { MqttSession, SessionRecord } from './sessions/session.ts';
+import { Sessions } from './sessions/sessions.ts';
+import { Shares } from './sessions/shares.ts';
+import { Subscriptions } from './sessions/subscriptions.ts';
+import { recordsWith } from './store/queues.ts';
+import { RETAINED_KEY, type RetainedMessage } from './store/retained.ts';
+import { deleteState } from './store/state-map.ts';
+import { SESSION_PREFIX } from './topics/names.ts';
+import { RetainedReplays } from './publishing/retained-replays.ts';
+import { SystemTopics } from './publishing/system-topics.ts';
 
 export class Services {
   readonly parts: Parts;

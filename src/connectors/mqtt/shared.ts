@@ -1,8 +1,8 @@
-import type { MqttConfig } from './config.js';
-import type { Counters, Traffic } from './counters.js';
-import type { Services } from './services.js';
-import type { Writer } from './store/writer.js';
-import type { Logins } from '../kit/access/logins.js';
+import type { MqttConfig } from './config.ts';
+import type { Counters, Traffic } from './counters.ts';
+import type { Services } from './services.ts';
+import type { Writer } from './store/writer.ts';
+import type { Logins } from '../kit/access/logins.ts';
 
 /** What all connections have in common. */
 export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscriptions' | 'sessions'> {

@@ -1,10 +1,10 @@
 import type * as v from 'valibot';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import type { StoredData } from '../kit/descriptor.js';
-import type { settings } from './config.js';
-import { TRANSLATORS } from './messages/view.js';
-import { readResources } from './resources/collections.js';
-import { keyOf, PREFIX, QUEUE_KIND } from './topics/names.js';
+import { ON_CONTROLLER } from '../../core/ports/placement.ts';
+import type { StoredData } from '../kit/descriptor.ts';
+import type { settings } from './config.ts';
+import { TRANSLATORS } from './messages/view.ts';
+import { readResources } from './resources/collections.ts';
+import { keyOf, PREFIX, QUEUE_KIND } from './topics/names.ts';
 
 export const stored: StoredData<v.InferOutput<typeof settings>> = {
   translators: TRANSLATORS,

@@ -1,7 +1,7 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import { sentOf, type Sent } from '../kit/quotas/quota.js';
-import { requireNeeds } from '../kit/access/declarations.js';
-import { NATIVE_RIGHTS, type NativeMethod } from './rights.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import { sentOf, type Sent } from '../kit/quotas/quota.ts';
+import { requireNeeds } from '../kit/access/declarations.ts';
+import { NATIVE_RIGHTS, type NativeMethod } from './rights.ts';
 
 /** The fields of a request that can hold a client id. */
 interface Stampable {

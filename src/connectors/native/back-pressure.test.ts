@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import type { BidiCall } from '../../transport/grpc/service-calls.js';
-import { NATIVE_LIMITS } from './limits.js';
-import type { NativeService } from './service.js';
-import { newCounters } from './service.js';
-import type { Event, QueuesUpstreamRequest } from './wire/messages.js';
-import { queuesUpstream } from './operations/queues-upstream.js';
-import { sendEventsStream } from './operations/send-events-stream.js';
-import { LOCAL_PLACEMENT } from '../../core/ports/placement.js';
+import type { BidiCall } from '../../transport/grpc/service-calls.ts';
+import { NATIVE_LIMITS } from './limits.ts';
+import type { NativeService } from './service.ts';
+import { newCounters } from './service.ts';
+import type { Event, QueuesUpstreamRequest } from './wire/messages.ts';
+import { queuesUpstream } from './operations/queues-upstream.ts';
+import { sendEventsStream } from './operations/send-events-stream.ts';
+import { LOCAL_PLACEMENT } from '../../core/ports/placement.ts';
 
 /**
  * A client that sends until it is paused, and reads its responses unless the test says otherwise.

@@ -1,4 +1,4 @@
-import type { CallMetadata } from '../../transport/grpc/handlers.js';
+import type { CallMetadata } from '../../transport/grpc/handlers.ts';
 
 /** The client that waits for a unary operation. */
 export interface Caller {

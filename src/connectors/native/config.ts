@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import { LIVE_LIMITS } from '../../core/live/limits.js';
+import { LIVE_LIMITS } from '../../core/live/limits.ts';
 import {
   declarationsSetting,
   inDev,
   portSetting,
   switchSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, structure } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, structure } from '../../input/schemas/shapes.ts';
 
 export const channelDefinition = structure({ name: filledText });
 

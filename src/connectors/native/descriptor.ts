@@ -4,13 +4,13 @@ import {
   HTTP_CONNECTIONS,
   portOrDefault,
   type ConnectorDescriptor,
-} from '../kit/descriptor.js';
-import { DELAY, type SendProperty } from '../kit/presentation.js';
-import { alsoAt } from '../../input/schemas/settings.js';
-import { cloudEventsConfigSchema } from './cloud-events/config.js';
-import { AMQP10_LISTENER, AMQP10_PORT, amqp10ConfigSchema, DIALECT } from './amqp10/config.js';
-import { declaredChannelsSchema, nativeConfigSchema } from './config.js';
-import { restConfigSchema } from './rest/config.js';
+} from '../kit/descriptor.ts';
+import { DELAY, type SendProperty } from '../kit/presentation.ts';
+import { alsoAt } from '../../input/schemas/settings.ts';
+import { cloudEventsConfigSchema } from './cloud-events/config.ts';
+import { AMQP10_LISTENER, AMQP10_PORT, amqp10ConfigSchema, DIALECT } from './amqp10/config.ts';
+import { declaredChannelsSchema, nativeConfigSchema } from './config.ts';
+import { restConfigSchema } from './rest/config.ts';
 
 const METADATA: SendProperty = { name: 'metadata', label: 'Metadata' };
 /** A native queue has no dead-letter setting. Each message names its own dead-letter queue. */
@@ -130,12 +130,12 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
       return listener === 'native-grpc' ? GRPC_CONNECTIONS : HTTP_CONNECTIONS;
     },
     load: async ({ grpc, rest, connectors }) =>
-      (await import('./protocol.js')).loadProtocol(
+      (await import('./protocol.ts')).loadProtocol(
         grpc,
         { ...rest, cloudEvents: connectors.ce },
         { ...connectors.native, amqp10: connectors.amqp10 },
       ),
   },
-  loadServices: () => [import('./amqp10/services.js')],
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadServices: () => [import('./amqp10/services.ts')],
+  loadStored: async () => (await import('./stored.ts')).stored,
 };

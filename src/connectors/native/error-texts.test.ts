@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { TEXTS } from './error-texts.js';
+import { TEXTS } from './error-texts.ts';
 
 /**
  * A second copy of the texts that clients and KubeMQ's SDK tests compare, so that nobody corrects

@@ -1,10 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { BrokerError, type ErrorKind } from '../../core/errors.js';
-import { kubeMqCode, TEXTS } from './error-texts.js';
-import { CallError, NATIVE_STATUS, nativeStatus, nativeText } from './errors.js';
-import { httpStatus } from './rest/envelope.js';
-import { decodeStatus, encodeStatus } from '../kit/forwarding/grpc/records.js';
+import { BrokerError, type ErrorKind } from '../../core/errors.ts';
+import { kubeMqCode, TEXTS } from './error-texts.ts';
+import { CallError, NATIVE_STATUS, nativeStatus, nativeText } from './errors.ts';
+import { httpStatus } from './rest/envelope.ts';
+import { decodeStatus, encodeStatus } from '../kit/forwarding/grpc/records.ts';
 
 describe('errors of the native API', () => {
   it.each<[ErrorKind, status, string]>([

@@ -1,8 +1,8 @@
-import { AccessDenied } from '../../core/access/resource.js';
-import { BrokerError } from '../../core/errors.js';
-import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../../transport/grpc/status-codes.js';
-import { TEXTS } from './error-texts.js';
+import { AccessDenied } from '../../core/access/resource.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { grpcStatus, type GrpcErrorTable } from '../../transport/grpc/service-calls.ts';
+import { status, type GrpcStatus } from '../../transport/grpc/status-codes.ts';
+import { TEXTS } from './error-texts.ts';
 
 /**
  * The status code for each kind of error. KubeMQ answers bad input with INTERNAL and a numbered

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { startPosition, unixMs } from './event-mapping.js';
-import { EventsStoreType, Subscribe } from './wire/messages.js';
+import { startPosition, unixMs } from './event-mapping.ts';
+import { EventsStoreType, Subscribe } from './wire/messages.ts';
 
 describe('start positions', () => {
   it.each([

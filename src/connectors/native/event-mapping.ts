@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { LogEvent, StartPosition } from '../../core/log-types.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import { nanoseconds } from './queue-message-mapping.js';
-import { EventsStoreType, type Event, type EventReceive, type Subscribe } from './wire/messages.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { LogEvent, StartPosition } from '../../core/log-types.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import { nanoseconds } from './queue-message-mapping.ts';
+import { EventsStoreType, type Event, type EventReceive, type Subscribe } from './wire/messages.ts';
 
 /** Maps a validated event (see rules.ts) to a message for a log. */
 export function outgoingEvent(event: Event): OutgoingMessage {

@@ -1,4 +1,4 @@
-import { DECODING_LIMITS } from './wire/limits.js';
+import { DECODING_LIMITS } from './wire/limits.ts';
 
 /** Limits of the native API that are not configurable. Those in the first group are KubeMQ's. */
 export const NATIVE_LIMITS = {

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../../core/channel-name.js';
+import type { ChannelName } from '../../core/channel-name.ts';
 import type {
   LiveMessage,
   LiveReply,
@@ -6,8 +6,8 @@ import type {
   NewEvent,
   NewRequest,
   RequestKind,
-} from '../../core/live/types.js';
-import { nanoseconds } from './queue-message-mapping.js';
+} from '../../core/live/types.ts';
+import { nanoseconds } from './queue-message-mapping.ts';
 import type {
   Event,
   EventReceive,
@@ -15,7 +15,7 @@ import type {
   OutgoingResponse,
   Request,
   Response,
-} from './wire/messages.js';
+} from './wire/messages.ts';
 
 /** Numbers of the two kinds of requests on the wire. */
 export const RequestType = { command: 1, query: 2 } as const;

@@ -1,33 +1,33 @@
 import { hostname } from 'node:os';
-import { within } from '../../base/within.js';
-import { type ConnectorStatus, type SavedResources } from '../kit/connector.js';
-import type { CoreHooks } from '../kit/core-hooks.js';
-import { GrpcConnections } from '../../transport/grpc/connections.js';
-import { ANONYMOUS, credentialCheck } from '../kit/access/identity.js';
-import type { DeclarationStep } from '../kit/declaration-steps.js';
-import type { ConnectorResources } from '../kit/resources/resources.js';
-import type { CloudEventsConfig } from './cloud-events/config.js';
-import { AMQP10_LISTENER, type Amqp10Config } from './amqp10/config.js';
-import type { NativeRouting } from './cluster/routing.js';
-import type { DeclaredChannels, NativeConfig } from './config.js';
-import { nativeStatus } from './errors.js';
-import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.js';
-import { NATIVE_LIMITS } from './limits.js';
-import { CHANNEL_KIND, channelRule } from './channels/channel-types.js';
-import { GroupReaders } from './events/group-reader.js';
-import { StoreSubscriber } from './events/store-subscriber.js';
-import { channelSteps, runningResources } from './resources.js';
-import type { RestConfig } from './rest/config.js';
-import { RestApi } from './rest/rest-api.js';
-import { newCounters, type NativeService, type SubscribeToStore } from './service.js';
-import { Sessions } from './sessions.js';
-import { reportUnread } from '../kit/refusals/unread-sends.js';
-import { cutSend } from './refused-sends.js';
-import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from '../kit/hosting/protocol.js';
-import { peerSession } from '../kit/hosting/sessions.js';
-import { isInternal } from '../../core/channel-name.js';
-import { FAILURE_NAMES } from '../../transport/grpc/status-codes.js';
-import { UNKNOWN_HOST } from '../../core/access/resource.js';
+import { within } from '../../base/within.ts';
+import { type ConnectorStatus, type SavedResources } from '../kit/connector.ts';
+import type { CoreHooks } from '../kit/core-hooks.ts';
+import { GrpcConnections } from '../../transport/grpc/connections.ts';
+import { ANONYMOUS, credentialCheck } from '../kit/access/identity.ts';
+import type { DeclarationStep } from '../kit/declaration-steps.ts';
+import type { ConnectorResources } from '../kit/resources/resources.ts';
+import type { CloudEventsConfig } from './cloud-events/config.ts';
+import { AMQP10_LISTENER, type Amqp10Config } from './amqp10/config.ts';
+import type { NativeRouting } from './cluster/routing.ts';
+import type { DeclaredChannels, NativeConfig } from './config.ts';
+import { nativeStatus } from './errors.ts';
+import { addNativeApi, nativeApi, type NativeApi } from './grpc/api.ts';
+import { NATIVE_LIMITS } from './limits.ts';
+import { CHANNEL_KIND, channelRule } from './channels/channel-types.ts';
+import { GroupReaders } from './events/group-reader.ts';
+import { StoreSubscriber } from './events/store-subscriber.ts';
+import { channelSteps, runningResources } from './resources.ts';
+import type { RestConfig } from './rest/config.ts';
+import { RestApi } from './rest/rest-api.ts';
+import { newCounters, type NativeService, type SubscribeToStore } from './service.ts';
+import { Sessions } from './sessions.ts';
+import { reportUnread } from '../kit/refusals/unread-sends.ts';
+import { cutSend } from './refused-sends.ts';
+import type { HostedProtocol, OpenSession, ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
+import { peerSession } from '../kit/hosting/sessions.ts';
+import { isInternal } from '../../core/channel-name.ts';
+import { FAILURE_NAMES } from '../../transport/grpc/status-codes.ts';
+import { UNKNOWN_HOST } from '../../core/access/resource.ts';
 
 /** The transport reads a little more than the limit, so that a body of exactly the limit passes with what surrounds it. */
 const ENVELOPE_BYTES = 64 * 1024;
@@ -121,7 +121,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       this.#routing?.api(serviceFor(config)) ?? nativeApi(serviceFor(config), here);
     let api = apiFor(this.#config);
     this.join = async () => {
-      const { NativeRouting } = await import('./cluster/routing.js');
+      const { NativeRouting } = await import('./cluster/routing.ts');
       this.#routing = new NativeRouting(this.#context, serviceFor(this.#config), here);
       await this.#routing.calls.start();
       api = apiFor(this.#config);
@@ -129,7 +129,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
     this.shared.set('native-grpc', () => this.#serveGrpc(api));
     this.shared.set('native-rest', () => this.#serveRest(apiFor(this.#restConfig), this.#restConfig));
     this.shared.set(AMQP10_LISTENER, async () =>
-      (await import('./amqp10/dialect.js')).sessionOpener(
+      (await import('./amqp10/dialect.ts')).sessionOpener(
         {
           service: serviceFor(this.#config),
           api,

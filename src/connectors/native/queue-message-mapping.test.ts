@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { encodeMessage, MessageView } from '../../core/message-codec.js';
-import type { StoredMessage } from '../../core/message.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { encodeMessage, MessageView } from '../../core/message-codec.ts';
+import type { StoredMessage } from '../../core/message.ts';
 import {
   deliveredQueueMessage,
   deliveredQueueMessages,
   outgoingQueueMessage,
   sendResult,
-} from './queue-message-mapping.js';
-import { QueueMessage, type OutgoingQueueMessage } from './wire/messages.js';
+} from './queue-message-mapping.ts';
+import { QueueMessage, type OutgoingQueueMessage } from './wire/messages.ts';
 
 const body = Buffer.from([0, 255, 1]);
 

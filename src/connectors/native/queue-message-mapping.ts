@@ -1,17 +1,17 @@
-import type { ProtobufWriter } from '../../base/protobuf/writer.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { MessageView, MINTED_ID_CHARS } from '../../core/message-codec.js';
-import type { MessagePolicy, OutgoingMessage, StoredMessage, Tags } from '../../core/message.js';
-import type { Delivery, PeekedMessage, SendOutcome } from '../../core/queue-types.js';
-import { nativeText } from './errors.js';
-import { NATIVE_LIMITS } from './limits.js';
-import { DeliveredQueueMessage } from './wire/delivered-queue-message.js';
+import type { ProtobufWriter } from '../../base/protobuf/writer.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { MessageView, MINTED_ID_CHARS } from '../../core/message-codec.ts';
+import type { MessagePolicy, OutgoingMessage, StoredMessage, Tags } from '../../core/message.ts';
+import type { Delivery, PeekedMessage, SendOutcome } from '../../core/queue-types.ts';
+import { nativeText } from './errors.ts';
+import { NATIVE_LIMITS } from './limits.ts';
+import { DeliveredQueueMessage } from './wire/delivered-queue-message.ts';
 import type {
   OutgoingQueueMessage,
   QueueMessage,
   QueueMessagePolicy,
   SendQueueMessageResult,
-} from './wire/messages.js';
+} from './wire/messages.ts';
 
 const NS_PER_MS = 1_000_000n;
 

@@ -1,13 +1,13 @@
-import type { ResourceKind } from '../../core/access/resource.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { plainContentOf } from '../../core/ports/observer.js';
-import { bodyInBeginning, fieldInBeginning } from '../../transport/grpc/message-beginning.js';
-import type { KnownNames } from '../kit/refusals/nearest-name.js';
-import type { RefusedSend } from '../kit/refusals/refused-sends.js';
-import type { NativeService } from './service.js';
-import type { Event, QueueMessage, Request } from './wire/messages.js';
-import { RequestType } from './live-mapping.js';
+import type { ResourceKind } from '../../core/access/resource.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { plainContentOf } from '../../core/ports/observer.ts';
+import { bodyInBeginning, fieldInBeginning } from '../../transport/grpc/message-beginning.ts';
+import type { KnownNames } from '../kit/refusals/nearest-name.ts';
+import type { RefusedSend } from '../kit/refusals/refused-sends.ts';
+import type { NativeService } from './service.ts';
+import type { Event, QueueMessage, Request } from './wire/messages.ts';
+import { RequestType } from './live-mapping.ts';
 
 type Sent = QueueMessage | Event | Request;
 

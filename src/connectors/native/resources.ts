@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import type { Broker } from '../../core/broker-api.js';
-import { OpenGate } from '../../core/access/gatekeeper.js';
-import { isInternal, type ChannelName, channelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { PrefixFinder } from '../kit/channel-prefixes.js';
-import type { DeclarationStep } from '../kit/declaration-steps.js';
-import { declarationsIn, declareResource } from '../kit/resources/declarations.js';
-import { field, KEY_FIELD } from '../kit/resources/resource-kinds.js';
+import type { Broker } from '../../core/broker-api.ts';
+import { OpenGate } from '../../core/access/gatekeeper.ts';
+import { isInternal, type ChannelName, channelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { PrefixFinder } from '../kit/channel-prefixes.ts';
+import type { DeclarationStep } from '../kit/declaration-steps.ts';
+import { declarationsIn, declareResource } from '../kit/resources/declarations.ts';
+import { field, KEY_FIELD } from '../kit/resources/resource-kinds.ts';
 import {
   publishEach,
   rejectGroups,
@@ -18,14 +18,14 @@ import {
   type ResourceOperations,
   type AdminMessage,
   type PublishRequest,
-} from '../kit/resources/resources.js';
-import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.js';
-import { channelDefinition, type DeclaredChannels } from './config.js';
-import type { NativeService } from './service.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import { ANONYMOUS } from '../kit/access/identity.js';
-import { attributeTags } from '../kit/portable/message.js';
-import { NO_HOST } from '../../core/access/resource.js';
+} from '../kit/resources/resources.ts';
+import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.ts';
+import { channelDefinition, type DeclaredChannels } from './config.ts';
+import type { NativeService } from './service.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import { ANONYMOUS } from '../kit/access/identity.ts';
+import { attributeTags } from '../kit/portable/message.ts';
+import { NO_HOST } from '../../core/access/resource.ts';
 
 /** The queues and logs that belong to no other connector. Their channel is their name. */
 export function nativeResources(broker: Broker, prefixOf: PrefixFinder): ConnectorResources {

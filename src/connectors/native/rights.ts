@@ -2,7 +2,7 @@
  * What each operation needs, over gRPC, REST, WebSockets and CloudEvents. KubeMQ reports most refusals inside a response, and only after
  * it has validated the request, so the handlers make those checks.
  */
-import type { ResourceKind } from '../../core/access/resource.js';
+import type { ResourceKind } from '../../core/access/resource.ts';
 import {
   FILTERED,
   ITEM_BY_ITEM,
@@ -11,8 +11,8 @@ import {
   type Declaration,
   type Needs,
   type Right,
-} from '../kit/access/declarations.js';
-import { subscribeProblem } from './rules.js';
+} from '../kit/access/declarations.ts';
+import { subscribeProblem } from './rules.ts';
 import {
   SubscribeType,
   type Event,
@@ -20,9 +20,9 @@ import {
   type ReceiveQueueMessagesRequest,
   type Request,
   type Subscribe,
-} from './wire/messages.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { RequestType } from './live-mapping.js';
+} from './wire/messages.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { RequestType } from './live-mapping.ts';
 
 interface Named {
   readonly channel: string;

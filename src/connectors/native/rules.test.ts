@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { TEXTS } from './error-texts.js';
+import { TEXTS } from './error-texts.ts';
 import {
   ackAllProblem,
   eventProblem,
@@ -10,7 +10,7 @@ import {
   responseProblem,
   subscribeProblem,
   streamRequestProblem,
-} from './rules.js';
+} from './rules.ts';
 import {
   AckAllQueueMessagesRequest,
   Event,
@@ -24,8 +24,8 @@ import {
   StreamQueueMessagesRequest,
   StreamRequestType,
   Subscribe,
-} from './wire/messages.js';
-import type { Decoded, Encodable, Fields, MessageType } from './wire/protobuf.js';
+} from './wire/messages.ts';
+import type { Decoded, Encodable, Fields, MessageType } from './wire/protobuf.ts';
 
 function made<F extends Fields>(type: MessageType<F>, value: Encodable<F>): Decoded<F> {
   return type.decode(type.encode(value));

@@ -1,8 +1,8 @@
-import { channelNameProblem } from '../../core/channel-name.js';
-import { patternProblem } from '../../core/live/subject-trie.js';
-import { TEXTS } from './error-texts.js';
-import { NATIVE_LIMITS } from './limits.js';
-import { RequestType } from './live-mapping.js';
+import { channelNameProblem } from '../../core/channel-name.ts';
+import { patternProblem } from '../../core/live/subject-trie.ts';
+import { TEXTS } from './error-texts.ts';
+import { NATIVE_LIMITS } from './limits.ts';
+import { RequestType } from './live-mapping.ts';
 import {
   EventsStoreType,
   StreamRequestType,
@@ -17,7 +17,7 @@ import {
   type Response,
   type StreamQueueMessagesRequest,
   type Subscribe,
-} from './wire/messages.js';
+} from './wire/messages.ts';
 
 /**
  * KubeMQ's validation of requests. Each function returns the text of the first problem, in KubeMQ's

@@ -1,17 +1,17 @@
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { PrefixFinder, QueueNameCheck } from '../kit/channel-prefixes.js';
-import type { Clients, ProtocolClient } from '../kit/access/clients.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { Placement } from '../../core/ports/placement.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { ServerStreamCall } from '../../transport/grpc/service-calls.js';
-import type { Identity } from '../kit/access/identity.js';
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import type { ChannelLists } from './channels/channel-lists.js';
-import type { Sessions } from './sessions.js';
-import type { EventReceive, Subscribe } from './wire/messages.js';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { PrefixFinder, QueueNameCheck } from '../kit/channel-prefixes.ts';
+import type { Clients, ProtocolClient } from '../kit/access/clients.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { ServerStreamCall } from '../../transport/grpc/service-calls.ts';
+import type { Identity } from '../kit/access/identity.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import type { ChannelLists } from './channels/channel-lists.ts';
+import type { Sessions } from './sessions.ts';
+import type { EventReceive, Subscribe } from './wire/messages.ts';
 
 /** The native API's totals since the process started. */
 export interface NativeCounters {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Sessions } from './sessions.js';
+import { Sessions } from './sessions.ts';
 
 describe('sessions', () => {
   it('are told of a drain, even if they start after it', () => {

@@ -1,5 +1,5 @@
-import type { StoredData } from '../kit/descriptor.js';
-import { nativeResources } from './resources.js';
+import type { StoredData } from '../kit/descriptor.ts';
+import { nativeResources } from './resources.ts';
 
 export const stored: StoredData = {
   // Native messages are stored in the neutral form.

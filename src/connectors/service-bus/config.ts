@@ -6,9 +6,9 @@ import {
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, oneOf, structure, textLike } from '../../input/schemas/shapes.js';
-import { queueDefinition, RIGHTS, subscriptionDefinition, topicDefinition } from './entities/definitions.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, oneOf, structure, textLike } from '../../input/schemas/shapes.ts';
+import { queueDefinition, RIGHTS, subscriptionDefinition, topicDefinition } from './entities/definitions.ts';
 
 export const DEFAULT_PORT = 5300;
 

@@ -1,8 +1,8 @@
-import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.js';
-import { DEFAULT_PORT, settings } from './config.js';
-import { ENTITY_KIND, keyOfChannel, PREFIX } from './entities/names.js';
-import { isJmsClient, PROTOCOL } from './presentation.js';
-import { wildcardExpression } from '../kit/access/right-patterns.js';
+import { portOrDefault, type ConnectorDescriptor } from '../kit/descriptor.ts';
+import { DEFAULT_PORT, settings } from './config.ts';
+import { ENTITY_KIND, keyOfChannel, PREFIX } from './entities/names.ts';
+import { isJmsClient, PROTOCOL } from './presentation.ts';
+import { wildcardExpression } from '../kit/access/right-patterns.ts';
 
 /** The key of the emulator's connection string. It is accepted while no keys are configured, like any other. */
 const EMULATOR_KEY = { name: 'RootManageSharedAccessKey', key: 'SAS_KEY_VALUE' };
@@ -79,7 +79,7 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   foreignVariables: {
     prefix: 'EMULATOR_HTTP_PORT',
-    load: async () => (await import('./emulator-variables.js')).readEmulatorVariables,
+    load: async () => (await import('./emulator-variables.ts')).readEmulatorVariables,
   },
   readyLine: () => 'Emulator Service is Successfully Up!',
   login: {
@@ -136,14 +136,14 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
       max: connectors.serviceBus.maxConnections,
       variable: 'CONNECTORS_SERVICE_BUS_MAX_CONNECTIONS',
     }),
-    load: async ({ connectors }) => (await import('./protocol.js')).loadProtocol(connectors.serviceBus),
+    load: async ({ connectors }) => (await import('./protocol.ts')).loadProtocol(connectors.serviceBus),
   },
-  loadServices: () => [import('./entities/services.js')],
-  loadStored: async () => (await import('./stored.js')).loadStored(),
+  loadServices: () => [import('./entities/services.ts')],
+  loadStored: async () => (await import('./stored.ts')).loadStored(),
   importer: {
     formats: ["the Service Bus emulator's Config.json", 'an ARM template'],
     keyFields: { 'connectors.serviceBus.subscriptions': ['topic', 'name'] },
-    load: async () => (await import('./import/index.js')).importServiceBusFile,
-    loadTerraform: async () => (await import('./import/terraform.js')).terraform,
+    load: async () => (await import('./import/index.ts')).importServiceBusFile,
+    loadTerraform: async () => (await import('./import/terraform.ts')).terraform,
   },
 };

@@ -1,4 +1,4 @@
-import type { ForeignReader } from '../kit/foreign-settings.js';
+import type { ForeignReader } from '../kit/foreign-settings.ts';
 
 /** The other variables of Microsoft's emulator are about its licence and its SQL Server. */
 export const readEmulatorVariables: ForeignReader = (environment) => {

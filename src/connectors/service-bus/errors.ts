@@ -1,5 +1,5 @@
-import { BrokerError, kindForClient, type ErrorKind } from '../../core/errors.js';
-import { chosenError } from '../../core/ports/faults.js';
+import { BrokerError, kindForClient, type ErrorKind } from '../../core/errors.ts';
+import { chosenError } from '../../core/ports/faults.ts';
 
 /** Each AMQP error condition, with its HTTP status and the kind of error that the admin API and traces show. */
 const CONDITIONS = {

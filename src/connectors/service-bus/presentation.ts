@@ -1,4 +1,4 @@
-import { DELAY, type ProtocolDescription } from '../kit/presentation.js';
+import { DELAY, type ProtocolDescription } from '../kit/presentation.ts';
 
 /** The system properties that a sender sets as text, with their labels. */
 export const TEXT_PROPERTIES = {

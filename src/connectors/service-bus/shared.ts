@@ -1,15 +1,15 @@
-import type { BrokerError } from '../../core/errors.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
-import type { Keys } from './access/keys.js';
-import type { ServiceBusConfig } from './config.js';
-import type { Entities } from './entities/entities.js';
-import type { Usage } from './entities/usage.js';
-import type { EntityWatch } from './links/entity-watch.js';
-import type { DeadLetterNumbers } from './management/dead-letter-numbers.js';
-import type { Publisher } from './publishing/publisher.js';
-import type { PromisedSequences } from './transactions/promised-sequences.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { LeaseCalls } from '../../core/ports/lease-calls.js';
+import type { BrokerError } from '../../core/errors.ts';
+import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import type { Keys } from './access/keys.ts';
+import type { ServiceBusConfig } from './config.ts';
+import type { Entities } from './entities/entities.ts';
+import type { Usage } from './entities/usage.ts';
+import type { EntityWatch } from './links/entity-watch.ts';
+import type { DeadLetterNumbers } from './management/dead-letter-numbers.ts';
+import type { Publisher } from './publishing/publisher.ts';
+import type { PromisedSequences } from './transactions/promised-sequences.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { LeaseCalls } from '../../core/ports/lease-calls.ts';
 
 /** What all sessions have in common. Each part that changes something takes the client, and checks its access rules. */
 export interface Shared {

@@ -1,16 +1,16 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import type { BrokerError } from '../errors.js';
-import { NO_TAGS } from '../message.js';
-import type { DeadLetterSettings } from '../queue-types.js';
-import { OpenGate, PolicyGate, type Client } from './gatekeeper.js';
-import { AccessPolicy, compilePattern, type AccessRule } from './policy.js';
-import { NO_HOST, AccessDenied, ACCESSES, RESOURCE_KINDS, USER_KIND } from './resource.js';
-import { createGrants } from './own-authority.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { BrokerError } from '../errors.ts';
+import { NO_TAGS } from '../message.ts';
+import type { DeadLetterSettings } from '../queue-types.ts';
+import { OpenGate, PolicyGate, type Client } from './gatekeeper.ts';
+import { AccessPolicy, compilePattern, type AccessRule } from './policy.ts';
+import { NO_HOST, AccessDenied, ACCESSES, RESOURCE_KINDS, USER_KIND } from './resource.ts';
+import { createGrants } from './own-authority.ts';
 
 const name = (text: string): ChannelName => text as ChannelName;
 const body = Buffer.from('x');

@@ -1,9 +1,9 @@
-import type { Broker } from '../broker-api.js';
-import type { AcquiredLock, AcquireRequest } from '../lock-types.js';
-import type { LogSubscription, SubscribeRequest } from '../log-types.js';
-import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../queue-types.js';
-import type { GatedClient, PolicyGate } from './gatekeeper.js';
-import type { AccessDenied } from './resource.js';
+import type { Broker } from '../broker-api.ts';
+import type { AcquiredLock, AcquireRequest } from '../lock-types.ts';
+import type { LogSubscription, SubscribeRequest } from '../log-types.ts';
+import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../queue-types.ts';
+import type { GatedClient, PolicyGate } from './gatekeeper.ts';
+import type { AccessDenied } from './resource.ts';
 
 /**
  * One client's long polls, consumers and log subscriptions. Each ends with AccessDenied if the client's access is

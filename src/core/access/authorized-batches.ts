@@ -1,8 +1,8 @@
-import { rejecting } from '../../base/rejecting.js';
-import type { BatchLogs } from '../batch-types.js';
-import type { ChannelName } from '../channel-name.js';
-import type { Client } from './gatekeeper.js';
-import type { Access } from './resource.js';
+import { rejecting } from '../../base/rejecting.ts';
+import type { BatchLogs } from '../batch-types.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { Client } from './gatekeeper.ts';
+import type { Access } from './resource.ts';
 
 /** The batch logs as one client may use them. Deleting and rewriting records needs Manage, as deleting the log does. */
 export function authorizedBatches(

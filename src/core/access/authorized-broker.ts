@@ -1,19 +1,19 @@
-import type { BatchLogs } from '../batch-types.js';
+import type { BatchLogs } from '../batch-types.ts';
 import { isDeepStrictEqual } from 'node:util';
-import type { Alias, Broker } from '../broker-api.js';
-import type { ChannelName } from '../channel-name.js';
-import type { Commit, CommitResult } from '../commit-types.js';
-import { BrokerError } from '../errors.js';
-import type { GroupLocks, GroupLock } from '../lock-types.js';
+import type { Alias, Broker } from '../broker-api.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { Commit, CommitResult } from '../commit-types.ts';
+import { BrokerError } from '../errors.ts';
+import type { GroupLocks, GroupLock } from '../lock-types.ts';
 import type {
   AppendResult,
   LogStats,
   LogSubscription,
   SubscribeRequest,
   PackedEvents,
-} from '../log-types.js';
-import type { OutgoingMessage } from '../message.js';
-import type { QueueStats } from '../queue-stats-types.js';
+} from '../log-types.ts';
+import type { OutgoingMessage } from '../message.ts';
+import type { QueueStats } from '../queue-stats-types.ts';
 import type {
   Consumer,
   ConsumeRequest,
@@ -26,16 +26,16 @@ import type {
   SettleRequest,
   SettleResult,
   ResourceAlarm,
-} from '../queue-types.js';
-import type { Change, RegistryView } from '../registry/types.js';
-import { AllowedWaits } from './allowed-waits.js';
-import { authorizedBatches } from './authorized-batches.js';
-import { AuthorizedLive } from './authorized-live.js';
-import type { GatedClient, PolicyGate } from './gatekeeper.js';
-import type { Access, ResourceKind } from './resource.js';
-import { ACCESSES, AccessDenied, ADMINISTRATION, RESOURCE_KINDS, SECURITY_KINDS } from './resource.js';
-import { ChannelCalls, type ChannelCall } from '../channel-calls.js';
-import { isOwnChange } from './own-authority.js';
+} from '../queue-types.ts';
+import type { Change, RegistryView } from '../registry/types.ts';
+import { AllowedWaits } from './allowed-waits.ts';
+import { authorizedBatches } from './authorized-batches.ts';
+import { AuthorizedLive } from './authorized-live.ts';
+import type { GatedClient, PolicyGate } from './gatekeeper.ts';
+import type { Access, ResourceKind } from './resource.ts';
+import { ACCESSES, AccessDenied, ADMINISTRATION, RESOURCE_KINDS, SECURITY_KINDS } from './resource.ts';
+import { ChannelCalls, type ChannelCall } from '../channel-calls.ts';
+import { isOwnChange } from './own-authority.ts';
 
 /**
  * The broker as one client may use it. It implements every method of `Broker`, so a new method does not compile until

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../channel-name.js';
+import type { ChannelName } from '../channel-name.ts';
 import type {
   EventSubscribeRequest,
   LiveActivity,
@@ -13,9 +13,9 @@ import type {
   NewRequest,
   PendingReply,
   ServeRequest,
-} from '../live/types.js';
-import type { GatedClient, PolicyGate } from './gatekeeper.js';
-import type { AccessDenied, Requirement } from './resource.js';
+} from '../live/types.ts';
+import type { GatedClient, PolicyGate } from './gatekeeper.ts';
+import type { AccessDenied, Requirement } from './resource.ts';
 
 /** Live traffic with one client's access checks. A refused call throws AccessDenied. */
 export class AuthorizedLive implements LiveTraffic {

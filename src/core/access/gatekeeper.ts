@@ -1,10 +1,10 @@
-import type { Broker } from '../broker-api.js';
-import { nameOf } from './principal.js';
-import type { ChannelName } from '../channel-name.js';
-import { AuthorizedBroker } from './authorized-broker.js';
-import { GroupClaims, recordsOwnGroups } from './group-claims.js';
-import { isolatedGroup, type GroupRequest, type GroupRules } from './groups.js';
-import { AccessPolicy, ALL_GRANTS, grantBit, type Policy } from './policy.js';
+import type { Broker } from '../broker-api.ts';
+import { nameOf } from './principal.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { AuthorizedBroker } from './authorized-broker.ts';
+import { GroupClaims, recordsOwnGroups } from './group-claims.ts';
+import { isolatedGroup, type GroupRequest, type GroupRules } from './groups.ts';
+import { AccessPolicy, ALL_GRANTS, grantBit, type Policy } from './policy.ts';
 import {
   ACCESSES,
   AccessDenied,
@@ -16,7 +16,7 @@ import {
   type Requirement,
   type ResourceKind,
   ADMINISTRATION,
-} from './resource.js';
+} from './resource.ts';
 
 /** A client's permissions, and a broker that enforces them. */
 export interface Client {

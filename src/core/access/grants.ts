@@ -1,8 +1,8 @@
-import type { Broker, BrokerView } from '../broker-api.js';
-import type { ChannelName } from '../channel-name.js';
-import type { LeaderCalls } from '../own-broker.js';
-import type { Client } from './gatekeeper.js';
-import type { ResourceKind } from './resource.js';
+import type { Broker, BrokerView } from '../broker-api.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { LeaderCalls } from '../own-broker.ts';
+import type { Client } from './gatekeeper.ts';
+import type { ResourceKind } from './resource.ts';
 
 declare const granted: unique symbol;
 

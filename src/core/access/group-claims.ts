@@ -4,12 +4,12 @@
  * first user who joins it. See ADR-0110.
  */
 import { createHash } from 'node:crypto';
-import type { Broker } from '../broker-api.js';
-import { OwnedRegistry } from '../registry/owned-registry.js';
-import type { Change, RegistryEntry, RegistryView } from '../registry/types.js';
-import type { GroupRequest } from './groups.js';
-import { nameOf } from './principal.js';
-import { ISOLATION_KIND } from './resource.js';
+import type { Broker } from '../broker-api.ts';
+import { OwnedRegistry } from '../registry/owned-registry.ts';
+import type { Change, RegistryEntry, RegistryView } from '../registry/types.ts';
+import type { GroupRequest } from './groups.ts';
+import { nameOf } from './principal.ts';
+import { ISOLATION_KIND } from './resource.ts';
 
 export const CLAIM_KIND = 'polymq.group-claim';
 const OWN_GROUPS_KEY = 'own-groups';

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import { PolicyGate, type Isolation } from './gatekeeper.js';
-import { CLAIM_KIND, GROUP_CLAIMS_MAX, RECORD_OWN_GROUPS } from './group-claims.js';
-import { AccessPolicy, type AccessRule } from './policy.js';
-import { NO_HOST } from './resource.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { PolicyGate, type Isolation } from './gatekeeper.ts';
+import { CLAIM_KIND, GROUP_CLAIMS_MAX, RECORD_OWN_GROUPS } from './group-claims.ts';
+import { AccessPolicy, type AccessRule } from './policy.ts';
+import { NO_HOST } from './resource.ts';
 
 const reading = (clientId: string, channel: string): AccessRule => ({
   clientId,

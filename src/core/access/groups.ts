@@ -1,9 +1,9 @@
 /** Which group a client joins. The members of a group take messages from each other, and the right to read a topic must not allow that. */
-import type { ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import type { GroupClaims } from './group-claims.js';
-import { nameOf } from './principal.js';
-import type { Requirement, ResourceKind } from './resource.js';
+import type { ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import type { GroupClaims } from './group-claims.ts';
+import { nameOf } from './principal.ts';
+import type { Requirement, ResourceKind } from './resource.ts';
 
 /** Stands between a group's name and its user's name. */
 export const USER_SEPARATOR = '~';

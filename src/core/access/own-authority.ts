@@ -1,8 +1,8 @@
 /** The way from `Grants` to the unchecked broker. Session code may not import this file (ADR-0010). */
-import type { OwnBroker } from '../own-broker.js';
-import type { Granted, Grants } from './grants.js';
-import type { Access } from './resource.js';
-import type { Change } from '../registry/types.js';
+import type { OwnBroker } from '../own-broker.ts';
+import type { Granted, Grants } from './grants.ts';
+import type { Access } from './resource.ts';
+import type { Change } from '../registry/types.ts';
 
 const OWN = Symbol('own broker');
 

@@ -2,9 +2,9 @@
  * An owner is the principal on whose behalf something goes on working, together with its user's generation. For the first user of a name
  * it is just the principal. An earlier release finds no right for any other owner, and so pauses its deliveries.
  */
-import type { Client, Gatekeeper } from './gatekeeper.js';
-import { nameOf } from './principal.js';
-import { NO_HOST } from './resource.js';
+import type { Client, Gatekeeper } from './gatekeeper.ts';
+import { nameOf } from './principal.ts';
+import { NO_HOST } from './resource.ts';
 
 const GENERATION = /\0#\d+$/;
 /** Ends the principal of a user who has been removed. It has no rights. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { AccessPolicy } from './policy.js';
+import { AccessPolicy } from './policy.ts';
 
 it.each([
   ['invoices|sqs\\.orders', false],

@@ -1,5 +1,5 @@
-import { BoundedRegex } from '../../base/regex/bounded-regex.js';
-import { ACCESSES, RESOURCE_KINDS, type Access, type ResourceKind } from './resource.js';
+import { BoundedRegex } from '../../base/regex/bounded-regex.ts';
+import { ACCESSES, RESOURCE_KINDS, type Access, type ResourceKind } from './resource.ts';
 
 /** Grants `accesses` on `kinds` to every client that matches `clientId`, for every channel that matches `channel`. */
 export interface AccessRule {

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
+import type { ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
 
 /** The kinds that rules apply to. A connector maps each of its own resources to one of these kinds and a channel name. */
 export const RESOURCE_KINDS = ['queue', 'log', 'events', 'commands', 'queries'] as const;

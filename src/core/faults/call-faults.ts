@@ -1,14 +1,14 @@
-import type { ChannelName } from '../channel-name.js';
-import type { AcquiredLock, AcquireRequest, GroupLocks } from '../lock-types.js';
-import type { LogEvent } from '../log-types.js';
-import { FAILURE_KINDS, InjectedFault, type CallFaultKind, type FaultOperation } from '../ports/faults.js';
-import type { Delivery, LeaseToken, ReceiveRequest, SettleRequest } from '../queue-types.js';
-import type { FaultReports, FaultSubject } from './fault-reports.js';
-import type { FaultRule, FaultRules } from './fault-rules.js';
-import type { FaultScope } from './fault-scope.js';
-import type { Clock } from '../../base/clock.js';
-import type { Consumers, Listener } from './consumers.js';
-import { requeue } from '../lease-ends.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { AcquiredLock, AcquireRequest, GroupLocks } from '../lock-types.ts';
+import type { LogEvent } from '../log-types.ts';
+import { FAILURE_KINDS, InjectedFault, type CallFaultKind, type FaultOperation } from '../ports/faults.ts';
+import type { Delivery, LeaseToken, ReceiveRequest, SettleRequest } from '../queue-types.ts';
+import type { FaultReports, FaultSubject } from './fault-reports.ts';
+import type { FaultRule, FaultRules } from './fault-rules.ts';
+import type { FaultScope } from './fault-scope.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Consumers, Listener } from './consumers.ts';
+import { requeue } from '../lease-ends.ts';
 
 /** A client's call, as faults see it. */
 export interface FaultCall {

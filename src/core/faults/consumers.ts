@@ -1,12 +1,12 @@
-import type { Clock } from '../../base/clock.js';
-import type { ChannelName } from '../channel-name.js';
-import type { ConsumerQuery, FindConsumers, SeenConsumer } from '../ports/consumers.js';
-import type { InjectedFault } from '../ports/faults.js';
-import type { FaultSubject } from './fault-reports.js';
-import type { FaultScope } from './fault-scope.js';
-import type { Outage } from './outage.js';
-import { CutOff } from './cut-off.js';
-import { nextTurn } from '../../base/turn.js';
+import type { Clock } from '../../base/clock.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { ConsumerQuery, FindConsumers, SeenConsumer } from '../ports/consumers.ts';
+import type { InjectedFault } from '../ports/faults.ts';
+import type { FaultSubject } from './fault-reports.ts';
+import type { FaultScope } from './fault-scope.ts';
+import type { Outage } from './outage.ts';
+import { CutOff } from './cut-off.ts';
+import { nextTurn } from '../../base/turn.ts';
 
 /** The channels whose latest poll is remembered. The oldest goes first. */
 const POLLED_CHANNELS_MAX = 1_000;

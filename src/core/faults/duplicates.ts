@@ -1,11 +1,11 @@
-import { LinkedMap } from '../../base/linked-map.js';
+import { LinkedMap } from '../../base/linked-map.ts';
 
-import type { Grant, GrantContent } from '../queue/fault-hooks.js';
-import { placeOf } from '../queue/reports/reporting.js';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import type { Delivery, LeaseToken, Settlement } from '../queue-types.js';
-import type { MessageFaultParts } from './enqueue-faults.js';
-import type { FaultSubject } from './fault-reports.js';
+import type { Grant, GrantContent } from '../queue/fault-hooks.ts';
+import { placeOf } from '../queue/reports/reporting.ts';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { Delivery, LeaseToken, Settlement } from '../queue-types.ts';
+import type { MessageFaultParts } from './enqueue-faults.ts';
+import type { FaultSubject } from './fault-reports.ts';
 
 /** Most extra deliveries to remember for one queue. Settling a forgotten one fails like settling an expired lease. */
 const EXTRA_DELIVERIES_MAX = 10_000;

@@ -1,11 +1,11 @@
-import type { CoreContext } from '../core-context.js';
-import { placeOf } from '../queue/reports/reporting.js';
-import type { Returns } from '../queue/settle/returns.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import { State } from '../queue/state/message-table.js';
-import type { FaultReports } from './fault-reports.js';
-import type { FaultScope } from './fault-scope.js';
-import type { Mark, MessageMarks, Publication } from './message-marks.js';
+import type { CoreContext } from '../core-context.ts';
+import { placeOf } from '../queue/reports/reporting.ts';
+import type { Returns } from '../queue/settle/returns.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { FaultReports } from './fault-reports.ts';
+import type { FaultScope } from './fault-scope.ts';
+import type { Mark, MessageMarks, Publication } from './message-marks.ts';
 
 /** How long a reordered message waits for a later one, unless the fault has a `delayMs`. */
 const REORDER_WAIT_MS = 1000;

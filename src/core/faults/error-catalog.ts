@@ -1,5 +1,5 @@
-import { BrokerError } from '../errors.js';
-import type { ErrorChoices, FaultInput } from '../ports/faults.js';
+import { BrokerError } from '../errors.ts';
+import type { ErrorChoices, FaultInput } from '../ports/faults.ts';
 
 /** What an `error` fault can ask of each protocol, by channel prefix. The empty prefix stands for native channels. */
 export class ErrorCatalog {

@@ -1,7 +1,7 @@
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import type { EventDetails, MessageEvent } from '../ports/observer.js';
-import { idIn, placeOf, resourceNamed } from '../queue/reports/reporting.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { EventDetails, MessageEvent } from '../ports/observer.ts';
+import { idIn, placeOf, resourceNamed } from '../queue/reports/reporting.ts';
 
 /** A message that a fault applies to, or only its channel. */
 export interface FaultSubject {

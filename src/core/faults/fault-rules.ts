@@ -1,8 +1,8 @@
 import { createHash, randomInt } from 'node:crypto';
-import type { Clock } from '../../base/clock.js';
-import { globMatcher } from '../../base/glob.js';
-import { BrokerError } from '../errors.js';
-import type { Fault, FaultInput } from '../ports/faults.js';
+import type { Clock } from '../../base/clock.ts';
+import { globMatcher } from '../../base/glob.ts';
+import { BrokerError } from '../errors.ts';
+import type { Fault, FaultInput } from '../ports/faults.ts';
 
 /** Most faults at one time. Those that have used up their count make room for new ones. */
 const FAULTS_MAX = 1000;

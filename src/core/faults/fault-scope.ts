@@ -1,17 +1,17 @@
-import { globMatcher } from '../../base/glob.js';
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
 import {
   CALL_FAULT_KINDS,
   FIRST_IN_FIRST_OUT,
   type DeliveryGuarantees,
   type FaultInput,
   type FaultKind,
-} from '../ports/faults.js';
-import type { Channels } from '../queue/state/channels.js';
+} from '../ports/faults.ts';
+import type { Channels } from '../queue/state/channels.ts';
 
-import type { FaultRule } from './fault-rules.js';
+import type { FaultRule } from './fault-rules.ts';
 
 /** Gets a channel name, or a pattern that begins with the connector's prefix. Undefined: it is a native channel. */
 export type DescribeChannel = (name: string) => DeliveryGuarantees | undefined;

@@ -1,25 +1,25 @@
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import type { OutgoingMessage } from '../message.js';
-import type { Fault, FaultInput, FaultKind } from '../ports/faults.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { OutgoingMessage } from '../message.ts';
+import type { Fault, FaultInput, FaultKind } from '../ports/faults.ts';
 
-import { Acceptance } from '../queue/enqueue/acceptance.js';
-import type { FaultHooks } from '../queue/fault-hooks.js';
-import type { QueueService } from '../queue/queue-service.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { LeaseToken, SendOutcome } from '../queue-types.js';
-import { EnqueueFaults } from './enqueue-faults.js';
-import { CallFaults } from './call-faults.js';
-import { Duplicates } from './duplicates.js';
-import { FaultReports, type FaultSubject } from './fault-reports.js';
-import { FaultRules, type FaultRule } from './fault-rules.js';
-import { FaultScope, type DescribeChannel } from './fault-scope.js';
-import { MessageMarks, type Publication } from './message-marks.js';
-import { realTime } from '../../base/clock.js';
-import { Consumers } from './consumers.js';
-import { ErrorCatalog } from './error-catalog.js';
-import { Outage } from './outage.js';
-import type { FindConsumers } from '../ports/consumers.js';
+import { Acceptance } from '../queue/enqueue/acceptance.ts';
+import type { FaultHooks } from '../queue/fault-hooks.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { LeaseToken, SendOutcome } from '../queue-types.ts';
+import { EnqueueFaults } from './enqueue-faults.ts';
+import { CallFaults } from './call-faults.ts';
+import { Duplicates } from './duplicates.ts';
+import { FaultReports, type FaultSubject } from './fault-reports.ts';
+import { FaultRules, type FaultRule } from './fault-rules.ts';
+import { FaultScope, type DescribeChannel } from './fault-scope.ts';
+import { MessageMarks, type Publication } from './message-marks.ts';
+import { realTime } from '../../base/clock.ts';
+import { Consumers } from './consumers.ts';
+import { ErrorCatalog } from './error-catalog.ts';
+import { Outage } from './outage.ts';
+import type { FindConsumers } from '../ports/consumers.ts';
 
 /** What the `channel` of a fault stands for: a pattern that covers those channels, and the exact test. */
 interface ResolvedChannel {

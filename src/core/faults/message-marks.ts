@@ -1,8 +1,8 @@
-import type { ChannelName } from '../channel-name.js';
-import type { FaultKind } from '../ports/faults.js';
-import type { MessageTable } from '../queue/state/message-table.js';
-import type { FaultRule, FaultRules } from './fault-rules.js';
-import type { FaultScope } from './fault-scope.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { FaultKind } from '../ports/faults.ts';
+import type { MessageTable } from '../queue/state/message-table.ts';
+import type { FaultRule, FaultRules } from './fault-rules.ts';
+import type { FaultScope } from './fault-scope.ts';
 
 /** One message that was published to a topic or exchange. All its copies share this object. */
 export interface Publication {

@@ -1,4 +1,4 @@
-import type { OutageMode } from '../ports/faults.js';
+import type { OutageMode } from '../ports/faults.ts';
 
 type Follower = (mode: OutageMode | undefined) => Promise<unknown>;
 

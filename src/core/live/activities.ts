@@ -1,6 +1,6 @@
-import type { ChannelName } from '../channel-name.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveActivity, LiveKind } from './types.js';
+import type { ChannelName } from '../channel-name.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveActivity, LiveKind } from './types.ts';
 
 /** The counters of one live channel. */
 export interface Activity {

@@ -1,6 +1,6 @@
-import type { Holding, MemoryAccount, StoredState } from '../../base/memory/account.js';
-import { HELD_MESSAGE_BYTES } from '../../base/memory/holder.js';
-import type { LiveMessage } from './types.js';
+import type { Holding, MemoryAccount, StoredState } from '../../base/memory/account.ts';
+import { HELD_MESSAGE_BYTES } from '../../base/memory/holder.ts';
+import type { LiveMessage } from './types.ts';
 
 /** Charges the buffers of all subscribers to the memory account. A message that waits in several counts once. */
 export class BufferedMessages implements StoredState {

@@ -1,4 +1,4 @@
-import { Slice } from '../../base/slices.js';
+import { Slice } from '../../base/slices.ts';
 
 /** One publish, or one subscriber's backlog, asks for time only after this many bytes, so that ordinary traffic never waits. */
 const UNSLICED_BYTES = 512 * 1024;

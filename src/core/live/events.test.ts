@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { event, Inbox, listen, service } from '../../../test/support/core/live.js';
-import { quietTurns } from '../../../test/support/harness/turns.js';
-import { silentLog } from '../../base/log.js';
-import type { ChannelName } from '../channel-name.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveMessage } from './types.js';
+import { event, Inbox, listen, service } from '../../../test/support/core/live.ts';
+import { quietTurns } from '../../../test/support/harness/turns.ts';
+import { silentLog } from '../../base/log.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveMessage } from './types.ts';
 
 describe('events', () => {
   it('reach every subscriber whose pattern matches, with the time at which the broker accepted them', () => {

@@ -1,5 +1,5 @@
-import type { Subscriber } from './subscriber.js';
-import type { LiveKind, LiveMessage } from './types.js';
+import type { Subscriber } from './subscriber.ts';
+import type { LiveKind, LiveMessage } from './types.ts';
 
 /** The subscribers of one pattern and group: the local ones, and their number on each other node. */
 export class Interest<T extends LiveMessage> {

@@ -1,5 +1,5 @@
-import type { DropReason } from '../drop-reasons.js';
-import type { Clock } from '../../base/clock.js';
+import type { DropReason } from '../drop-reasons.ts';
+import type { Clock } from '../../base/clock.ts';
 import {
   MessageEvents,
   newEvent,
@@ -7,8 +7,8 @@ import {
   type EventDetails,
   type EventDraft,
   type PlainEventKind,
-} from '../ports/observer.js';
-import type { NewEvent, NewRequest } from './types.js';
+} from '../ports/observer.ts';
+import type { NewEvent, NewRequest } from './types.ts';
 
 type Reported = NewEvent | NewRequest;
 

@@ -1,17 +1,17 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import { MemoryAccount } from '../../base/memory/account.js';
-import type { Scheduler, Timeouts } from '../../base/scheduler.js';
-import { channelNameProblem, type ChannelName } from '../channel-name.js';
-import { BrokerError, shuttingDown } from '../errors.js';
-import type { LivePeers } from '../ports/live-peers.js';
-import { addedUp } from './activities.js';
-import { BufferedMessages } from './buffered-messages.js';
-import { PeerLink } from './peer-link.js';
-import { Requests } from './requests.js';
-import { LiveRouter } from './router.js';
-import { isWild, patternProblem } from './subject-trie.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import { MemoryAccount } from '../../base/memory/account.ts';
+import type { Scheduler, Timeouts } from '../../base/scheduler.ts';
+import { channelNameProblem, type ChannelName } from '../channel-name.ts';
+import { BrokerError, shuttingDown } from '../errors.ts';
+import type { LivePeers } from '../ports/live-peers.ts';
+import { addedUp } from './activities.ts';
+import { BufferedMessages } from './buffered-messages.ts';
+import { PeerLink } from './peer-link.ts';
+import { Requests } from './requests.ts';
+import { LiveRouter } from './router.ts';
+import { isWild, patternProblem } from './subject-trie.ts';
 import type {
   EventSubscribeRequest,
   LiveActivity,
@@ -24,10 +24,10 @@ import type {
   NewRequest,
   PendingReply,
   ServeRequest,
-} from './types.js';
-import type { MessageEvents } from '../ports/observer.js';
-import { LiveReports } from './live-reports.js';
-import type { ConsumerQuery, SeenConsumer } from '../ports/consumers.js';
+} from './types.ts';
+import type { MessageEvents } from '../ports/observer.ts';
+import { LiveReports } from './live-reports.ts';
+import type { ConsumerQuery, SeenConsumer } from '../ports/consumers.ts';
 
 export interface LiveOptions {
   readonly clock: Clock;

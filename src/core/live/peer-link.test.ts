@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { event, Inbox, listen, reply, request, service, text } from '../../../test/support/core/live.js';
-import { ManualClock } from '../../base/clock.js';
-import type { ChannelName } from '../channel-name.js';
-import type { LivePeerHandlers, LivePeers } from '../ports/live-peers.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveService } from './live-service.js';
-import type { LiveMessage, LiveRequest } from './types.js';
+import { event, Inbox, listen, reply, request, service, text } from '../../../test/support/core/live.ts';
+import { ManualClock } from '../../base/clock.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { LivePeerHandlers, LivePeers } from '../ports/live-peers.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveService } from './live-service.ts';
+import type { LiveMessage, LiveRequest } from './types.ts';
 
 const index = (): Promise<void> => new Promise(setImmediate);
 

@@ -1,9 +1,9 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { within } from '../../base/within.js';
-import type { LivePeers } from '../ports/live-peers.js';
-import type { Interest } from './interest.js';
-import { LIVE_LIMITS } from './limits.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
+import type { LivePeers } from '../ports/live-peers.ts';
+import type { Interest } from './interest.ts';
+import { LIVE_LIMITS } from './limits.ts';
 import {
   decodePeerMessage,
   encodePeerMessage,
@@ -11,10 +11,10 @@ import {
   type InterestCount,
   type Interests,
   type PeerMessage,
-} from './peer-messages.js';
-import type { Requests } from './requests.js';
-import type { LiveRouter, RouterLink } from './router.js';
-import type { LiveActivity, LiveKind, LiveMessage, LiveReply } from './types.js';
+} from './peer-messages.ts';
+import type { Requests } from './requests.ts';
+import type { LiveRouter, RouterLink } from './router.ts';
+import type { LiveActivity, LiveKind, LiveMessage, LiveReply } from './types.ts';
 
 /** Another cluster member. The entry exists while that node is in the member list. */
 interface Peer {

@@ -1,8 +1,8 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../channel-name.js';
-import { NO_TAGS, type Tags } from '../message.js';
-import { COUNTS } from './activities.js';
-import type { LiveActivity, LiveKind, LiveMessage, LiveReply, LiveRequest } from './types.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { NO_TAGS, type Tags } from '../message.ts';
+import { COUNTS } from './activities.ts';
+import type { LiveActivity, LiveKind, LiveMessage, LiveReply, LiveRequest } from './types.ts';
 
 /** A node's number of subscribers for one pattern and group. */
 export interface InterestCount {

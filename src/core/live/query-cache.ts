@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/clock.js';
-import { LinkedMap } from '../../base/linked-map.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveReply } from './types.js';
+import type { Clock } from '../../base/clock.ts';
+import { LinkedMap } from '../../base/linked-map.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveReply } from './types.ts';
 
 interface Entry {
   readonly reply: LiveReply;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Inbox, reply, request, service, text } from '../../../test/support/core/live.js';
-import type { ChannelName } from '../channel-name.js';
-import type { LiveService } from './live-service.js';
-import type { LiveReply, LiveRequest } from './types.js';
+import { Inbox, reply, request, service, text } from '../../../test/support/core/live.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { LiveService } from './live-service.ts';
+import type { LiveReply, LiveRequest } from './types.ts';
 
 describe('requests', () => {
   function responder(

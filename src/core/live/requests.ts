@@ -1,11 +1,11 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import { realTiming, type Scheduler, type Timeouts } from '../../base/scheduler.js';
-import { BrokerError } from '../errors.js';
-import { LIVE_LIMITS } from './limits.js';
-import { QueryCache } from './query-cache.js';
-import type { LiveRouter } from './router.js';
-import type { LiveReply, LiveRequest, NewRequest, PendingReply } from './types.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import { realTiming, type Scheduler, type Timeouts } from '../../base/scheduler.ts';
+import { BrokerError } from '../errors.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import { QueryCache } from './query-cache.ts';
+import type { LiveRouter } from './router.ts';
+import type { LiveReply, LiveRequest, NewRequest, PendingReply } from './types.ts';
 
 export interface RequestsOptions {
   /** This node's name, which becomes part of reply addresses. */

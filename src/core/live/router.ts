@@ -1,17 +1,17 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../errors.js';
-import { Activities, type Activity } from './activities.js';
-import type { BufferedMessages } from './buffered-messages.js';
-import { DeliveryTime } from './delivery-time.js';
-import { Interest } from './interest.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveReports } from './live-reports.js';
-import type { Forwarded, GroupKey } from './peer-messages.js';
-import { SubjectTrie, isWild } from './subject-trie.js';
-import { Subscriber, type SubscriberHost } from './subscriber.js';
-import type { LiveKind, LiveMessage, LiveRequest, LiveSink, LiveSubscription } from './types.js';
-import type { ConsumerQuery, SeenConsumer } from '../ports/consumers.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../errors.ts';
+import { Activities, type Activity } from './activities.ts';
+import type { BufferedMessages } from './buffered-messages.ts';
+import { DeliveryTime } from './delivery-time.ts';
+import { Interest } from './interest.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveReports } from './live-reports.ts';
+import type { Forwarded, GroupKey } from './peer-messages.ts';
+import { SubjectTrie, isWild } from './subject-trie.ts';
+import { Subscriber, type SubscriberHost } from './subscriber.ts';
+import type { LiveKind, LiveMessage, LiveRequest, LiveSink, LiveSubscription } from './types.ts';
+import type { ConsumerQuery, SeenConsumer } from '../ports/consumers.ts';
 
 /** Events and requests on their way to subscribers. */
 type Message = LiveMessage | LiveRequest;

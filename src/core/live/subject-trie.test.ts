@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isWild, patternProblem, SubjectTrie } from './subject-trie.js';
+import { isWild, patternProblem, SubjectTrie } from './subject-trie.ts';
 
 /** A naive matcher that applies the wildcard rules token by token. */
 function matches(pattern: string, subject: string): boolean {

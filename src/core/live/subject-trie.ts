@@ -1,4 +1,4 @@
-import { channelNameProblem } from '../channel-name.js';
+import { channelNameProblem } from '../channel-name.ts';
 
 const ONE = '*';
 const REST = '>';

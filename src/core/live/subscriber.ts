@@ -1,7 +1,7 @@
-import { realTime, type Clock } from '../../base/clock.js';
-import type { BufferedMessages } from './buffered-messages.js';
-import { LIVE_LIMITS } from './limits.js';
-import type { LiveMessage, LiveSink } from './types.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import type { BufferedMessages } from './buffered-messages.ts';
+import { LIVE_LIMITS } from './limits.ts';
+import type { LiveMessage, LiveSink } from './types.ts';
 
 /** What the subscribers of a router share. */
 export interface SubscriberHost<T> {

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../channel-name.js';
-import type { BrokerError } from '../errors.js';
-import type { Tags } from '../message.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { BrokerError } from '../errors.ts';
+import type { Tags } from '../message.ts';
 
 /** The kinds of live channels. Each kind has its own namespace. */
 export type LiveKind = 'events' | 'commands' | 'queries';

@@ -1,8 +1,8 @@
-import type { CoreContext } from '../core-context.js';
-import type { FanOutTarget, LogEvent } from '../log-types.js';
-import type { OutgoingMessage } from '../message.js';
-import { MessageView, mintedId, type EncodedMessage } from '../message-codec.js';
-import { newEvent } from '../ports/observer.js';
+import type { CoreContext } from '../core-context.ts';
+import type { FanOutTarget, LogEvent } from '../log-types.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { MessageView, mintedId, type EncodedMessage } from '../message-codec.ts';
+import { newEvent } from '../ports/observer.ts';
 import {
   enqueueOf,
   firstEvent,
@@ -10,12 +10,12 @@ import {
   reportNotEnqueued,
   reportPublished,
   type Enqueue,
-} from '../queue/reports/enqueues.js';
-import { placeOf, Sent } from '../queue/reports/reporting.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { EventLog } from './event-log.js';
-import type { NamedConsumer } from '../waiting-types.js';
-import { storedContentOf } from '../queue/reports/stored-content.js';
+} from '../queue/reports/enqueues.ts';
+import { placeOf, Sent } from '../queue/reports/reporting.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { EventLog } from './event-log.ts';
+import type { NamedConsumer } from '../waiting-types.ts';
+import { storedContentOf } from '../queue/reports/stored-content.ts';
 
 /** What one fan-out target made of the event at an index of the batch. */
 type Routed =

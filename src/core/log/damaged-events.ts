@@ -1,8 +1,8 @@
-import type { CoreContext } from '../core-context.js';
-import { reportDamage } from '../queue/state/damaged-bodies.js';
-import type { DamagedBytes, Position } from '../ports/journal.js';
-import type { EventLog } from './event-log.js';
-import type { StoredPage } from './pages/stored-page.js';
+import type { CoreContext } from '../core-context.ts';
+import { reportDamage } from '../queue/state/damaged-bodies.ts';
+import type { DamagedBytes, Position } from '../ports/journal.ts';
+import type { EventLog } from './event-log.ts';
+import type { StoredPage } from './pages/stored-page.ts';
 
 /** Makes readers of a log skip an event, unless it has moved on since its body was read from `position`. */
 export function setAsideEvent(

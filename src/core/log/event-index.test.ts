@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EventIndex } from './event-index.js';
+import { EventIndex } from './event-index.ts';
 
 describe('event index', () => {
   it('behaves like an array of positions that starts at a given sequence number', async () => {

@@ -1,7 +1,7 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import type { PackedEvents } from '../log-types.js';
-import type { OutgoingMessage } from '../message.js';
-import { encodeMessage, encodePackedEvent } from '../message-codec.js';
+import type { ByteWriter } from '../../base/bytes.ts';
+import type { PackedEvents } from '../log-types.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { encodeMessage, encodePackedEvent } from '../message-codec.ts';
 
 /** The events of an append by their index, whether they came as objects or packed. */
 export interface EventList {

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../channel-name.js';
-import { BatchState } from './batches/batch-state.js';
-import { EventIndex } from './event-index.js';
-import type { Subscription } from './subscription.js';
-import { FORGET_POSITION, type FanOutTarget, type LogSettings } from '../log-types.js';
-import type { StoredPage } from './pages/stored-page.js';
-import { firstIndexWhere } from '../../base/binary-search.js';
-import { MeteredChannel } from '../storage-quotas/tally.js';
+import type { ChannelName } from '../channel-name.ts';
+import { BatchState } from './batches/batch-state.ts';
+import { EventIndex } from './event-index.ts';
+import type { Subscription } from './subscription.ts';
+import { FORGET_POSITION, type FanOutTarget, type LogSettings } from '../log-types.ts';
+import type { StoredPage } from './pages/stored-page.ts';
+import { firstIndexWhere } from '../../base/binary-search.ts';
+import { MeteredChannel } from '../storage-quotas/tally.ts';
 
 /** A replayable log: its index, its durable positions and its readers. */
 export class EventLog extends MeteredChannel {

@@ -1,11 +1,11 @@
-import type { CoreContext } from '../core-context.js';
-import type { LogEvent } from '../log-types.js';
-import { MessageView } from '../message-codec.js';
-import { DamagedBytes } from '../ports/journal.js';
-import { readOrDamage } from '../queue/state/damaged-bodies.js';
-import type { EventLog } from './event-log.js';
-import { isOutdated, type IndexPages, type IndexPart } from './pages/index-pages.js';
-import { firstIndexWhere } from '../../base/binary-search.js';
+import type { CoreContext } from '../core-context.ts';
+import type { LogEvent } from '../log-types.ts';
+import { MessageView } from '../message-codec.ts';
+import { DamagedBytes } from '../ports/journal.ts';
+import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import type { EventLog } from './event-log.ts';
+import { isOutdated, type IndexPages, type IndexPart } from './pages/index-pages.ts';
+import { firstIndexWhere } from '../../base/binary-search.ts';
 
 /** What reading a log needs. */
 export interface LogSource {

@@ -1,18 +1,18 @@
-import { isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import type { OutgoingMessage } from '../message.js';
-import { MessageView } from '../message-codec.js';
-import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.js';
-import { ReusedRecord, setExtras } from '../queue/enqueue/enqueue-record.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.js';
-import type { QueueService } from '../queue/queue-service.js';
-import type { AppendReport } from './append-reports.js';
-import type { Run } from './appends.js';
-import type { EventList } from './event-list.js';
-import type { FanOutTarget } from '../log-types.js';
-import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
+import { isInternalSubscriptionName, type ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { MessageView } from '../message-codec.ts';
+import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.ts';
+import { ReusedRecord, setExtras } from '../queue/enqueue/enqueue-record.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import type { AppendReport } from './append-reports.ts';
+import type { Run } from './appends.ts';
+import type { EventList } from './event-list.ts';
+import type { FanOutTarget } from '../log-types.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
 
 /** The fan-out copies of one append, as parallel arrays of slots and their queues. */
 export interface Copies {

@@ -1,11 +1,11 @@
-import type { CoreContext } from '../core-context.js';
-import type { GroupedQueue } from '../queue/state/grouped-queue.js';
-import { State } from '../queue/state/message-table.js';
-import type { SlotList } from '../queue/state/slot-list.js';
-import type { EventLog } from './event-log.js';
-import type { CopiesLeft } from '../log-types.js';
-import type { IndexPages, Scan } from './pages/index-pages.js';
-import { indexInSorted } from '../../base/binary-search.js';
+import type { CoreContext } from '../core-context.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { SlotList } from '../queue/state/slot-list.ts';
+import type { EventLog } from './event-log.ts';
+import type { CopiesLeft } from '../log-types.ts';
+import type { IndexPages, Scan } from './pages/index-pages.ts';
+import { indexInSorted } from '../../base/binary-search.ts';
 
 /** The slots of a queue and its message groups, by state. */
 export interface Content {

@@ -1,6 +1,6 @@
-import type { CoreContext } from '../core-context.js';
-import type { DropReason } from '../drop-reasons.js';
-import type { EventLog } from './event-log.js';
+import type { CoreContext } from '../core-context.ts';
+import type { DropReason } from '../drop-reasons.ts';
+import type { EventLog } from './event-log.ts';
 
 const sizeOf = (log: EventLog): number => (log.deleted ? 0 : log.endKey - log.firstKey);
 

@@ -1,21 +1,21 @@
-import { channelNameProblem, isInternal, type ChannelName } from '../channel-name.js';
-import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import type { OutgoingMessage } from '../message.js';
-import { mintIdOf } from '../message-codec.js';
-import { EntryWriter } from '../records/entry-writer.js';
-import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
-import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
-import type { EventsAlong } from '../queue/enqueue/plan.js';
-import type { QueueService } from '../queue/queue-service.js';
-import { Appends } from './appends.js';
-import { BatchService } from './batches/batch-service.js';
-import { readCommitted } from './batches/committed-records.js';
-import { setCursor, EventLog, isBatchLog } from './event-log.js';
-import { countLogDrops } from './log-drops.js';
-import { contentOf } from './held-copies.js';
-import { Rewinds } from './rewinds.js';
-import { Subscription, type SubscriptionHost } from './subscription.js';
+import { channelNameProblem, isInternal, type ChannelName } from '../channel-name.ts';
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { mintIdOf } from '../message-codec.ts';
+import { EntryWriter } from '../records/entry-writer.ts';
+import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
+import type { EventsAlong } from '../queue/enqueue/plan.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import { Appends } from './appends.ts';
+import { BatchService } from './batches/batch-service.ts';
+import { readCommitted } from './batches/committed-records.ts';
+import { setCursor, EventLog, isBatchLog } from './event-log.ts';
+import { countLogDrops } from './log-drops.ts';
+import { contentOf } from './held-copies.ts';
+import { Rewinds } from './rewinds.ts';
+import { Subscription, type SubscriptionHost } from './subscription.ts';
 import {
   DEFAULT_LOG_SETTINGS,
   INHERITED_LOG_SETTINGS,
@@ -30,15 +30,15 @@ import {
   type StartPosition,
   type SubscribeRequest,
   type PackedEvents,
-} from '../log-types.js';
-import { isReporting } from '../queue/reports/reporting.js';
-import { reportRead } from './append-reports.js';
-import { positionsAlong, writePosition } from './positions.js';
-import { keyAtTime, readEvents } from './event-reads.js';
-import { IndexPages } from './pages/index-pages.js';
-import { PageWriter } from './pages/page-writer.js';
-import { Retention } from './retention.js';
-import { WindowService } from './windows/window-service.js';
+} from '../log-types.ts';
+import { isReporting } from '../queue/reports/reporting.ts';
+import { reportRead } from './append-reports.ts';
+import { positionsAlong, writePosition } from './positions.ts';
+import { keyAtTime, readEvents } from './event-reads.ts';
+import { IndexPages } from './pages/index-pages.ts';
+import { PageWriter } from './pages/page-writer.ts';
+import { Retention } from './retention.ts';
+import { WindowService } from './windows/window-service.ts';
 
 const OPENING_ARENA_BYTES = 16 * 1024;
 

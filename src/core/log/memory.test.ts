@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { batchOf, createBatchLog } from '../../../test/support/core/batches.js';
-import { on, queue, World } from '../../../test/support/core/rewinding.js';
-import { SimulatedStore } from '../../../test/support/simulated/store.js';
+import { batchOf, createBatchLog } from '../../../test/support/core/batches.ts';
+import { on, queue, World } from '../../../test/support/core/rewinding.ts';
+import { SimulatedStore } from '../../../test/support/simulated/store.ts';
 
 const MIB = 2 ** 20;
 const OTHER = { channel: on('other'), body: Buffer.from('x') };

@@ -1,10 +1,10 @@
-import type { ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import type { SourceAlong } from '../queue/enqueue/plan.js';
-import type { PositionMove } from '../queue-types.js';
-import type { EntryWriter } from '../records/entry-writer.js';
-import { RecordType } from '../records/records.js';
-import { setCursor, type EventLog } from './event-log.js';
+import type { ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import type { SourceAlong } from '../queue/enqueue/plan.ts';
+import type { PositionMove } from '../queue-types.ts';
+import type { EntryWriter } from '../records/entry-writer.ts';
+import { RecordType } from '../records/records.ts';
+import { setCursor, type EventLog } from './event-log.ts';
 
 export function writePosition(w: EntryWriter, log: EventLog, name: string, sequence: number): void {
   w.u8(RecordType.cursor);

@@ -1,12 +1,12 @@
-import { expiryCheckAt, expiryTime } from '../../base/expiry.js';
-import { DeadlineHeap } from '../../base/deadline-heap.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import type { EventIndex } from './event-index.js';
-import type { EventLog } from './event-log.js';
-import { countLogDrops } from './log-drops.js';
-import type { IndexPages } from './pages/index-pages.js';
-import type { StoredPage } from './pages/stored-page.js';
+import { expiryCheckAt, expiryTime } from '../../base/expiry.ts';
+import { DeadlineHeap } from '../../base/deadline-heap.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import type { EventIndex } from './event-index.ts';
+import type { EventLog } from './event-log.ts';
+import { countLogDrops } from './log-drops.ts';
+import type { IndexPages } from './pages/index-pages.ts';
+import type { StoredPage } from './pages/stored-page.ts';
 
 /** An allowance for the broker's own header of each batch, which its producer does not know of. */
 const UNCOUNTED_HEADER_BYTES = 48;

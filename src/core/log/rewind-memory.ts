@@ -1,13 +1,13 @@
-import type { Holding, StoredState } from '../../base/memory/account.js';
-import { storedShareBytes } from '../../base/memory/stored-share.js';
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import { GROUP_BYTES } from '../queue/enqueue/queue-memory.js';
-import { LOW_MEMORY } from '../queue/enqueue/send-targets.js';
-import type { Channels } from '../queue/state/channels.js';
-import { SLOT_BYTES } from '../queue/state/message-table.js';
-import { EVENT_MEMORY_BYTES } from './event-index.js';
+import type { Holding, StoredState } from '../../base/memory/account.ts';
+import { storedShareBytes } from '../../base/memory/stored-share.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import { GROUP_BYTES } from '../queue/enqueue/queue-memory.ts';
+import { LOW_MEMORY } from '../queue/enqueue/send-targets.ts';
+import type { Channels } from '../queue/state/channels.ts';
+import { SLOT_BYTES } from '../queue/state/message-table.ts';
+import { EVENT_MEMORY_BYTES } from './event-index.ts';
 
 /** An event's index entry in the plan, and the number of its slot. */
 const PLANNED_BYTES = EVENT_MEMORY_BYTES + 8;

@@ -1,15 +1,15 @@
-import { runInTurns, type Steps } from '../../base/slices.js';
-import { sorted } from '../../base/sort-in-steps.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import type { GroupedQueue } from '../queue/state/grouped-queue.js';
-import { State } from '../queue/state/message-table.js';
-import type { EventLog } from './event-log.js';
-import { listedSlots } from './held-copies.js';
-import type { RewindRequest } from '../log-types.js';
-import { EventIndex } from './event-index.js';
-import type { RewindMemory } from './rewind-memory.js';
-import type { IndexPages, IndexPart } from './pages/index-pages.js';
+import { runInTurns, type Steps } from '../../base/slices.ts';
+import { sorted } from '../../base/sort-in-steps.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { EventLog } from './event-log.ts';
+import { listedSlots } from './held-copies.ts';
+import type { RewindRequest } from '../log-types.ts';
+import { EventIndex } from './event-index.ts';
+import type { RewindMemory } from './rewind-memory.ts';
+import type { IndexPages, IndexPart } from './pages/index-pages.ts';
 
 /** The queue, log and sequence ranges of one rewind. */
 export interface RewindScope {

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../core-context.js';
-import { expectCopy, reportArrived } from '../queue/reports/enqueues.js';
-import { countDrops, reportDrop } from '../queue/reports/drops.js';
-import { BULK_EVENTS_MAX, isReporting, placeOf } from '../queue/reports/reporting.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { EventLog } from './event-log.js';
+import type { CoreContext } from '../core-context.ts';
+import { expectCopy, reportArrived } from '../queue/reports/enqueues.ts';
+import { countDrops, reportDrop } from '../queue/reports/drops.ts';
+import { BULK_EVENTS_MAX, isReporting, placeOf } from '../queue/reports/reporting.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { EventLog } from './event-log.ts';
 
 /** Reports the messages that a rewind restores and removes, up to `BULK_EVENTS_MAX` of each. One event without an id stands for the rest. */
 export class RewindReport {

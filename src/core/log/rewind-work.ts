@@ -1,8 +1,8 @@
-import { runInTurns, type Steps } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
+import { runInTurns, type Steps } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
 import {
   RecordType,
   writeEnqueueRecord,
@@ -10,21 +10,21 @@ import {
   writeSequences,
   type EnqueueRecord,
   type Stored,
-} from '../records/records.js';
-import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
-import { arrivalTerms, type ArrivalTerms } from '../queue/enqueue/arrival-terms.js';
-import { setExtras } from '../queue/enqueue/enqueue-record.js';
-import { FORMS } from '../queue/enqueue/forms.js';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import { State } from '../queue/state/message-table.js';
-import type { QueueService } from '../queue/queue-service.js';
-import type { EventLog } from './event-log.js';
-import { eachOld, isOld, planOf, type Plan, type RewindScope } from './rewind-plan.js';
-import { RewindReport } from './rewind-report.js';
-import { StagedCopies } from './staged-copies.js';
-import type { LogEvent, RewindResult } from '../log-types.js';
-import { EventIndex } from './event-index.js';
-import type { IndexPages } from './pages/index-pages.js';
+} from '../records/records.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
+import { arrivalTerms, type ArrivalTerms } from '../queue/enqueue/arrival-terms.ts';
+import { setExtras } from '../queue/enqueue/enqueue-record.ts';
+import { FORMS } from '../queue/enqueue/forms.ts';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import type { EventLog } from './event-log.ts';
+import { eachOld, isOld, planOf, type Plan, type RewindScope } from './rewind-plan.ts';
+import { RewindReport } from './rewind-report.ts';
+import { StagedCopies } from './staged-copies.ts';
+import type { LogEvent, RewindResult } from '../log-types.ts';
+import { EventIndex } from './event-index.ts';
+import type { IndexPages } from './pages/index-pages.ts';
 
 /** Most events and body bytes in one read. */
 const READ_EVENTS = 1000;

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BrokerError } from '../errors.js';
-import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.js';
-import { TINY_PAGES } from '../../../test/support/core/tiny-pages.js';
+import { BrokerError } from '../errors.ts';
+import { World, expand, lease, log, on, queue, turn } from '../../../test/support/core/rewinding.ts';
+import { TINY_PAGES } from '../../../test/support/core/tiny-pages.ts';
 
 describe('rewinding a queue', () => {
   it('restores settled messages and replaces unsettled ones, in the order of the log', async () => {

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import { refuseWhenFarBehind } from '../queue/state/backlog.js';
-import type { GroupedQueue } from '../queue/state/grouped-queue.js';
-import type { QueueService } from '../queue/queue-service.js';
-import type { EventLog } from './event-log.js';
-import { findCopies } from './held-copies.js';
-import { RewindMemory } from './rewind-memory.js';
-import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.js';
-import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import { refuseWhenFarBehind } from '../queue/state/backlog.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import type { EventLog } from './event-log.ts';
+import { findCopies } from './held-copies.ts';
+import { RewindMemory } from './rewind-memory.ts';
+import { RewindWork, untilAllIsSettled, type RewindHost } from './rewind-work.ts';
+import type { CopiesLeft, RewindRequest, RewindResult } from '../log-types.ts';
 
 /**
  * Rewinds queues to events of a log. The new content is written as references to the events' bytes, in log

@@ -1,7 +1,7 @@
-import type { Steps } from '../../base/slices.js';
-import type { CoreContext } from '../core-context.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { RewindReport } from './rewind-report.js';
+import type { Steps } from '../../base/slices.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { RewindReport } from './rewind-report.ts';
 
 interface StagedCopy {
   readonly slot: number;

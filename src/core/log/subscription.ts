@@ -1,8 +1,8 @@
-import type { Holder } from '../../base/memory/holder.js';
-import { BrokerError } from '../errors.js';
-import type { EventLog } from './event-log.js';
-import type { LogEvent, LogSubscription, SubscribeRequest, SubscriberLag } from '../log-types.js';
-import type { SubscriberSample } from '../progress-types.js';
+import type { Holder } from '../../base/memory/holder.ts';
+import { BrokerError } from '../errors.ts';
+import type { EventLog } from './event-log.ts';
+import type { LogEvent, LogSubscription, SubscribeRequest, SubscriberLag } from '../log-types.ts';
+import type { SubscriberSample } from '../progress-types.ts';
 
 /** What a subscription needs of the service. */
 export interface SubscriptionHost {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { World, ended, lease, log, numbered, on, queue, turn } from '../../../test/support/core/rewinding.js';
+import { World, ended, lease, log, numbered, on, queue, turn } from '../../../test/support/core/rewinding.ts';
 
 describe('a wide rewind', () => {
   const EVENTS = 1000;

@@ -1,29 +1,29 @@
-import { channelName, type ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import type { DeadLetterCopy } from '../dead-letter-types.js';
-import { BrokerError } from '../errors.js';
-import type { LogService } from '../log/log-service.js';
-import type { OutgoingMessage } from '../message.js';
-import { mintedId } from '../message-codec.js';
-import type { EnqueueRecord } from '../records/records.js';
-import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-partitions.js';
-import { setExtras } from '../queue/enqueue/enqueue-record.js';
-import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.js';
-import { FORMS, type Form } from '../queue/enqueue/forms.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
+import { channelName, type ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { DeadLetterCopy } from '../dead-letter-types.ts';
+import { BrokerError } from '../errors.ts';
+import type { LogService } from '../log/log-service.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { mintedId } from '../message-codec.ts';
+import type { EnqueueRecord } from '../records/records.ts';
+import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-partitions.ts';
+import { setExtras } from '../queue/enqueue/enqueue-record.ts';
+import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.ts';
+import { FORMS, type Form } from '../queue/enqueue/forms.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
 import type {
   Address,
   Handling,
   PartedEvents,
   OutboxPort,
   OutboxAcceptance,
-} from '../queue/enqueue/outbox-port.js';
-import type { Acceptance } from '../queue/enqueue/acceptance.js';
-import type { QueueSettings, SendOutcome } from '../queue-types.js';
-import { sealed } from './outbox-messages.js';
-import type { Outboxes } from './outboxes.js';
-import { RemoteMessage } from './remote-message.js';
-import { dropsHead } from '../queue/state/bounds.js';
+} from '../queue/enqueue/outbox-port.ts';
+import type { Acceptance } from '../queue/enqueue/acceptance.ts';
+import type { QueueSettings, SendOutcome } from '../queue-types.ts';
+import { sealed } from './outbox-messages.ts';
+import type { Outboxes } from './outboxes.ts';
+import { RemoteMessage } from './remote-message.ts';
+import { dropsHead } from '../queue/state/bounds.ts';
 
 /**
  * Uses the catalog to choose the outbox for each message. Messages for a channel that is placed on this

@@ -6,11 +6,11 @@ import {
   named,
   Partitions,
   WORKING,
-} from '../../../test/support/core/peer-brokers.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { scaled } from '../../../test/support/harness/switches.js';
-import { BrokerError } from '../errors.js';
-import { LONGEST_PAUSE_MS } from './outbox.js';
+} from '../../../test/support/core/peer-brokers.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { scaled } from '../../../test/support/harness/switches.ts';
+import { BrokerError } from '../errors.ts';
+import { LONGEST_PAUSE_MS } from './outbox.ts';
 
 const SEEDS = scaled(40);
 const STEPS = 150;

@@ -6,11 +6,11 @@ import {
   named,
   Partitions,
   WORKING,
-} from '../../../test/support/core/peer-brokers.js';
-import { BrokerError } from '../errors.js';
-import { RecordType } from '../records/records.js';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import { LONGEST_PAUSE_MS } from './outbox.js';
+} from '../../../test/support/core/peer-brokers.ts';
+import { BrokerError } from '../errors.ts';
+import { RecordType } from '../records/records.ts';
+import { ENTRY_HEADER_BYTES } from '../ports/journal.ts';
+import { LONGEST_PAUSE_MS } from './outbox.ts';
 
 const FAILED = new BrokerError('unavailable', 'the disk failed');
 const MOVE = { settlement: { kind: 'move', channel: named('q') } } as const;

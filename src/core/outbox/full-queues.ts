@@ -1,9 +1,9 @@
-import { isInternalSubscriptionName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import type { MessageView } from '../message-codec.js';
-import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Envelope } from './outbox-messages.js';
+import { isInternalSubscriptionName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import type { MessageView } from '../message-codec.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Envelope } from './outbox-messages.ts';
 
 /** Whether a queue takes a message that was sent in another partition. An internal subscription takes all that was confirmed. */
 export function takesSent(admitted: AdmittedBatch, queue: Queue, message: MessageView): boolean {

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../core-context.js';
-import type { StoredMessage } from '../message.js';
-import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
-import { reportPublished, storedEnqueue, type Enqueue } from '../queue/reports/enqueues.js';
-import { placeNamed, resourceNamed } from '../queue/reports/reporting.js';
-import type { ChannelName } from '../channel-name.js';
+import type { CoreContext } from '../core-context.ts';
+import type { StoredMessage } from '../message.ts';
+import type { Address, Handling } from '../queue/enqueue/outbox-port.ts';
+import { reportPublished, storedEnqueue, type Enqueue } from '../queue/reports/enqueues.ts';
+import { placeNamed, resourceNamed } from '../queue/reports/reporting.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 /** Describes an outbox message that has reached its partition. One that a client sent is reported as `published` first. */
 export function reportReceived(

@@ -1,19 +1,19 @@
-import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import { MessageView } from '../message-codec.js';
-import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.js';
-import { FORMS } from '../queue/enqueue/forms.js';
-import { reportNotEnqueued } from '../queue/reports/enqueues.js';
-import { isReporting } from '../queue/reports/reporting.js';
-import { writePosition } from '../log/positions.js';
-import type { SourceAlong } from '../queue/enqueue/plan.js';
-import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.js';
-import { notLeader } from '../ports/leadership.js';
-import { requireRoom, type Candidate } from './full-queues.js';
-import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.js';
-import { reportReceived } from './intake-reports.js';
-import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.js';
-import type { Outboxes } from './outboxes.js';
+import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import { MessageView } from '../message-codec.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
+import { FORMS } from '../queue/enqueue/forms.ts';
+import { reportNotEnqueued } from '../queue/reports/enqueues.ts';
+import { isReporting } from '../queue/reports/reporting.ts';
+import { writePosition } from '../log/positions.ts';
+import type { SourceAlong } from '../queue/enqueue/plan.ts';
+import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.ts';
+import { notLeader } from '../ports/leadership.ts';
+import { requireRoom, type Candidate } from './full-queues.ts';
+import { IntakeEntry, type Incoming, type IntakeParts } from './intake-entry.ts';
+import { reportReceived } from './intake-reports.ts';
+import { decodeBatch, unsealed, type Batch, type Envelope } from './outbox-messages.ts';
+import type { Outboxes } from './outboxes.ts';
 
 /** A log without events. Its cursors hold each source partition's high-water mark: the last number stored. */
 export const HIGH_WATER_MARKS = `${INTERNAL_PREFIX}marks` as ChannelName;

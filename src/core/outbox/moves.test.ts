@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
-import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } from '../queue-types.js';
+import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.ts';
+import { DEFAULT_QUEUE_SETTINGS, type DeadLetterTarget, type QueueSettings } from '../queue-types.ts';
 
 const GROUPS = { subChannelMarks: ['.g.'] };
 const REJECT = { settlement: { kind: 'reject' }, durable: true } as const;

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { BrokerError } from '../errors.js';
-import type { Address, Handling } from '../queue/enqueue/outbox-port.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { BrokerError } from '../errors.ts';
+import type { Address, Handling } from '../queue/enqueue/outbox-port.ts';
 
 /*
  * A batch of outbox messages: format (u8), source partition and count (varints), then each message's number

@@ -1,11 +1,11 @@
-import type { CoreContext } from '../core-context.js';
-import type { PeerPartitions } from '../ports/peer-partitions.js';
-import { notLeader } from '../ports/leadership.js';
-import { Bodies } from '../queue/state/bodies.js';
-import { Effects } from '../queue/state/effects.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import { Senders } from './senders.js';
-import { encodeBatch, type OutboxMessage } from './outbox-messages.js';
+import type { CoreContext } from '../core-context.ts';
+import type { PeerPartitions } from '../ports/peer-partitions.ts';
+import { notLeader } from '../ports/leadership.ts';
+import { Bodies } from '../queue/state/bodies.ts';
+import { Effects } from '../queue/state/effects.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import { Senders } from './senders.ts';
+import { encodeBatch, type OutboxMessage } from './outbox-messages.ts';
 
 /** Limits per batch: messages, and bytes of contents and envelopes. A single message always fits. */
 export const BATCH_MESSAGES_MAX = 1000;

@@ -1,12 +1,12 @@
-import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import type { EnqueueRecord } from '../records/records.js';
-import type { PeerPartitions } from '../ports/peer-partitions.js';
-import type { Channels } from '../queue/state/channels.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { Senders } from './senders.js';
-import { Outbox } from './outbox.js';
-import { envelopeStart } from './outbox-messages.js';
+import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { EnqueueRecord } from '../records/records.ts';
+import type { PeerPartitions } from '../ports/peer-partitions.ts';
+import type { Channels } from '../queue/state/channels.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Senders } from './senders.ts';
+import { Outbox } from './outbox.ts';
+import { envelopeStart } from './outbox-messages.ts';
 
 /** An outbox is a queue named with this prefix and the number of its target partition. */
 const OUTBOX_PREFIX = `${INTERNAL_PREFIX}outbox.`;

@@ -1,13 +1,13 @@
-import type { ChannelName } from '../channel-name.js';
-import type { OutgoingMessage } from '../message.js';
-import { mintedId } from '../message-codec.js';
-import type { EnqueueRecord } from '../records/records.js';
-import { isLimited } from '../queue/state/bounds.js';
-import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.js';
-import type { Form } from '../queue/enqueue/forms.js';
-import { Acceptance } from '../queue/enqueue/acceptance.js';
-import type { QueueSettings } from '../queue-types.js';
-import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { OutgoingMessage } from '../message.ts';
+import { mintedId } from '../message-codec.ts';
+import type { EnqueueRecord } from '../records/records.ts';
+import { isLimited } from '../queue/state/bounds.ts';
+import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.ts';
+import type { Form } from '../queue/enqueue/forms.ts';
+import { Acceptance } from '../queue/enqueue/acceptance.ts';
+import type { QueueSettings } from '../queue-types.ts';
+import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.ts';
 
 /** A sent message that goes through an outbox. Its sequence stays 0, and its times are its target queue's. */
 export class RemoteMessage extends Acceptance implements OutboxAcceptance {

@@ -1,7 +1,7 @@
 // Only a queue's own partition knows whether it is full or deleted, and only the sender's partition knows whether the sender can still be
 // refused. So the target returns such a batch, the source refuses the senders that still wait, and sends the batch again.
-import { BrokerError } from '../errors.js';
-import type { Envelope } from './outbox-messages.js';
+import { BrokerError } from '../errors.ts';
+import type { Envelope } from './outbox-messages.ts';
 
 export type Refusal = 'queue-full' | 'queue-deleted';
 

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.js';
-import { channelNameProblem } from '../channel-name.js';
-import type { SendResult } from '../queue-types.js';
-import { decodeBatch } from './outbox-messages.js';
-import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX } from './outbox.js';
-import { DELIVERY_WAIT_MS } from './outboxes.js';
+import { CUT, message, named, Partitions, WORKING } from '../../../test/support/core/peer-brokers.ts';
+import { channelNameProblem } from '../channel-name.ts';
+import type { SendResult } from '../queue-types.ts';
+import { decodeBatch } from './outbox-messages.ts';
+import { BATCH_BYTES_MAX, BATCH_MESSAGES_MAX } from './outbox.ts';
+import { DELIVERY_WAIT_MS } from './outboxes.ts';
 
 const GROUPS = { subChannelMarks: ['.g.'] };
 

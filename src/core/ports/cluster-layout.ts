@@ -1,4 +1,4 @@
-import type { RoutingTarget } from './placement.js';
+import type { RoutingTarget } from './placement.ts';
 
 export interface Endpoint {
   readonly host: string;

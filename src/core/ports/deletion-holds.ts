@@ -1,5 +1,5 @@
-import type { ChannelName } from '../channel-name.js';
-import type { RecordChange } from './registry-view.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { RecordChange } from './registry-view.ts';
 
 export interface DeletionHold {
   /**

@@ -1,5 +1,5 @@
-import { BrokerError } from '../errors.js';
-import type { Delivery } from '../queue-types.js';
+import { BrokerError } from '../errors.ts';
+import type { Delivery } from '../queue-types.ts';
 
 /** Faults that act on a message in a queue. */
 const MESSAGE_FAULT_KINDS = ['duplicate', 'reorder', 'delay'] as const;

@@ -1,5 +1,5 @@
-import type { LeaseHolder } from '../reclaim-types.js';
-import type { ConsumerConnection } from '../waiting-types.js';
+import type { LeaseHolder } from '../reclaim-types.ts';
+import type { ConsumerConnection } from '../waiting-types.ts';
 
 const nodes = new WeakMap<ConsumerConnection, LeaseHolder>();
 

@@ -1,4 +1,4 @@
-import type { Position } from './journal.js';
+import type { Position } from './journal.ts';
 
 /** A bug in the broker has broken a rule on which the store relies. No client's input may cause one. */
 export class InvariantViolation extends Error {}

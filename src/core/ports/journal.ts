@@ -1,5 +1,5 @@
-import type { DurationHistogram } from '../../base/duration-histogram.js';
-import { BrokerError } from '../errors.js';
+import type { DurationHistogram } from '../../base/duration-histogram.ts';
+import { BrokerError } from '../errors.ts';
 
 /**
  * A byte offset in the journal: an increasing integer below 2^53 that is never reused. Position p is in

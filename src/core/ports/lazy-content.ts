@@ -1,5 +1,5 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import type { MessageContent } from './observer.js';
+import type { ByteWriter } from '../../base/bytes.ts';
+import type { MessageContent } from './observer.ts';
 
 export type ContentDecoder = (encoded: Uint8Array) => MessageContent;
 

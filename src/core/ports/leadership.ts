@@ -1,4 +1,4 @@
-import { BrokerError } from '../errors.js';
+import { BrokerError } from '../errors.ts';
 
 /**
  * Whether this node leads the partition. The journal itself rejects a fenced leader's appends, so this guards

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../channel-name.js';
+import type { ChannelName } from '../channel-name.ts';
 
 /**
  * The calls on leases and locks that have reached this node, and have no answer yet. While one waits, its queue's leader ends no lease.

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../channel-name.js';
-import type { WaitCode } from '../waiting-types.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { WaitCode } from '../waiting-types.ts';
 
 /**
  * For a protocol whose readers store their positions in its logs, as consumer groups do. Its logs also have the events `acked` and

@@ -1,5 +1,5 @@
-import { BrokerError } from '../errors.js';
-import type { Release } from './releases.js';
+import { BrokerError } from '../errors.ts';
+import type { Release } from './releases.ts';
 
 /** What a node announces of a service. */
 export interface ServiceName {

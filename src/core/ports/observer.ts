@@ -1,11 +1,11 @@
-import type { BrokerError } from '../errors.js';
-import { DROP_REASONS, IS_PROBLEM, refusedCopyReason, type DropReason } from '../drop-reasons.js';
-import { isInternal, isInternalSubscriptionName, type ChannelName } from '../channel-name.js';
-import type { StoredMessage, Tags } from '../message.js';
-import type { StateQueueTest } from '../queue-stats-types.js';
-import type { LogReaders } from './log-readers.js';
-import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.js';
-import { Setbacks } from './setbacks.js';
+import type { BrokerError } from '../errors.ts';
+import { DROP_REASONS, IS_PROBLEM, refusedCopyReason, type DropReason } from '../drop-reasons.ts';
+import { isInternal, isInternalSubscriptionName, type ChannelName } from '../channel-name.ts';
+import type { StoredMessage, Tags } from '../message.ts';
+import type { StateQueueTest } from '../queue-stats-types.ts';
+import type { LogReaders } from './log-readers.ts';
+import type { ConsumerConnection, ProtocolTerms } from '../waiting-types.ts';
+import { Setbacks } from './setbacks.ts';
 
 export const MESSAGE_EVENT_KINDS = [
   'published',

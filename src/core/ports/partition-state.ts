@@ -1,5 +1,5 @@
 // State that changes with traffic is stored in the partitions, because the catalog is copied to every node. See docs/adr/0084.
-import type { RecordChange, RegistryView } from './registry-view.js';
+import type { RecordChange, RegistryView } from './registry-view.ts';
 
 export type { RecordChange };
 

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../channel-name.js';
-import type { QueueSettings } from '../queue-types.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { QueueSettings } from '../queue-types.ts';
 
 /** The controller partition, which holds the registry and the channels that are placed nowhere else. */
 export const CONTROLLER = 0;

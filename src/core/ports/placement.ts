@@ -1,9 +1,9 @@
-import type { ChannelName } from '../channel-name.js';
-import type { DeletionHolds } from './deletion-holds.js';
-import type { PartitionRecords, PartitionStore } from './partition-state.js';
-import { CONTROLLER } from './peer-partitions.js';
-import type { LeaseHolder } from '../reclaim-types.js';
-import { IMMEDIATE_CALLS, type LeaseCalls } from './lease-calls.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { DeletionHolds } from './deletion-holds.ts';
+import type { PartitionRecords, PartitionStore } from './partition-state.ts';
+import { CONTROLLER } from './peer-partitions.ts';
+import type { LeaseHolder } from '../reclaim-types.ts';
+import { IMMEDIATE_CALLS, type LeaseCalls } from './lease-calls.ts';
 
 /** The routing target of the controller partition. Nodes send this value to each other, so it cannot change. */
 export const ON_CONTROLLER = 'home';

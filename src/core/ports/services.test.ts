@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { BrokerError } from '../errors.js';
-import type { NodeBus } from './node-bus.js';
-import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement, type TargetHandlers } from './placement.js';
-import { json, TEXT, type AnswerCodec } from './service-codecs.js';
-import { declareService, type Call } from './services.js';
+import { ManualClock } from '../../base/clock.ts';
+import { BrokerError } from '../errors.ts';
+import type { NodeBus } from './node-bus.ts';
+import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement, type TargetHandlers } from './placement.ts';
+import { json, TEXT, type AnswerCodec } from './service-codecs.ts';
+import { declareService, type Call } from './services.ts';
 
 class Refusal extends Error {}
 

@@ -1,11 +1,11 @@
 // The one way to make a request of another node and wait for its answer. See docs/adr/0104.
-import type { Clock } from '../../base/clock.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../errors.js';
-import type { NodeBus, ServiceName } from './node-bus.js';
-import { ON_CONTROLLER, type Placement, type RoutingTarget } from './placement.js';
-import type { Release } from './releases.js';
-import type { AnswerCodec, Codec } from './service-codecs.js';
+import type { Clock } from '../../base/clock.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../errors.ts';
+import type { NodeBus, ServiceName } from './node-bus.ts';
+import { ON_CONTROLLER, type Placement, type RoutingTarget } from './placement.ts';
+import type { Release } from './releases.ts';
+import type { AnswerCodec, Codec } from './service-codecs.ts';
 
 /** A request and its answer. A service with several kinds of requests has a union of these. */
 export interface Call<Request = unknown, Answer = unknown> {

@@ -1,6 +1,6 @@
 // What goes wrong outside the queues, as the search for problems needs it. It stays on its node. See docs/adr/0106.
-import type { ChannelName } from '../channel-name.js';
-import type { DropReason } from '../drop-reasons.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { DropReason } from '../drop-reasons.ts';
 
 /** Most different setbacks of one sort between two samples. Further ones are not noted. */
 const RECENT_SETBACKS_MAX = 1_000;

@@ -1,4 +1,4 @@
-import { BrokerError } from '../errors.js';
+import { BrokerError } from '../errors.ts';
 
 /** The feature that `BatchLogs` needs. */
 export const BATCH_LOGS = 'batch-logs';

@@ -1,15 +1,15 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { shortenSlices } from '../../../test/support/core/short-slices.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { Slice } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import { channelName } from '../channel-name.js';
-import { PURGE_STEP_MESSAGES } from './settle/purger.js';
-import { MessageTable } from './state/message-table.js';
-import { DELETION_STEP_MESSAGES } from './state/orphans.js';
+import { shortenSlices } from '../../../test/support/core/short-slices.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { Slice } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import { channelName } from '../channel-name.ts';
+import { PURGE_STEP_MESSAGES } from './settle/purger.ts';
+import { MessageTable } from './state/message-table.ts';
+import { DELETION_STEP_MESSAGES } from './state/orphans.ts';
 
 const channel = channelName('q');
 const body = Buffer.from('x');

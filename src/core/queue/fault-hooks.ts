@@ -1,5 +1,5 @@
-import type { ChannelName } from '../channel-name.js';
-import type { OutgoingMessage } from '../message.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { OutgoingMessage } from '../message.ts';
 import type {
   Delivery,
   ConsumeRequest,
@@ -7,8 +7,8 @@ import type {
   Receiver,
   SendOutcome,
   Settlement,
-} from '../queue-types.js';
-import type { GroupedQueue, Queue } from './state/grouped-queue.js';
+} from '../queue-types.ts';
+import type { GroupedQueue, Queue } from './state/grouped-queue.ts';
 
 /** The bodies to deliver, and the request that takes them. */
 export interface GrantContent {

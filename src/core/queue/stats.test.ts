@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import { channelName } from '../channel-name.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import { channelName } from '../channel-name.ts';
 
 it.each([3, 100])(
   'the first sequence is the lowest that is ready in any of %i message groups',

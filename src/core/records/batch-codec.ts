@@ -1,6 +1,6 @@
-import { ByteReader, type ByteWriter } from '../../base/bytes.js';
-import { NO_PRODUCER, type BatchHeader, type BatchKind, type StoredBatch } from '../batch-types.js';
-import { MessageView, type Translators } from '../message-codec.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import { NO_PRODUCER, type BatchHeader, type BatchKind, type StoredBatch } from '../batch-types.ts';
+import { MessageView, type Translators } from '../message-codec.ts';
 
 /*
  * A stored batch is the byte `BATCH`, with which no stored message begins, and the index of its kind (u8). Then follow, as varints, its

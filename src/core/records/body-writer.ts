@@ -1,7 +1,7 @@
-import type { BrokerError } from '../errors.js';
-import type { Journal, JournalListener, Position } from '../ports/journal.js';
-import { EntryWriter } from './entry-writer.js';
-import { RecordType } from './records.js';
+import type { BrokerError } from '../errors.ts';
+import type { Journal, JournalListener, Position } from '../ports/journal.ts';
+import { EntryWriter } from './entry-writer.ts';
+import { RecordType } from './records.ts';
 
 /** Body bytes per journal entry, and body bytes that all writers together append between flushes. */
 const ENTRY_BYTES = 1 << 20;

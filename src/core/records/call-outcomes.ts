@@ -1,10 +1,10 @@
-import { ByteWriter, type ByteReader } from '../../base/bytes.js';
-import { NumberMap } from '../../base/number-map.js';
-import type { CallNumber } from '../call-types.js';
-import type { Position } from '../ports/journal.js';
-import type { PendingOperation, Pipeline } from './pipeline.js';
-import { RecordType } from './records.js';
-import { isOutage, type BrokerError } from '../errors.js';
+import { ByteWriter, type ByteReader } from '../../base/bytes.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import type { CallNumber } from '../call-types.ts';
+import type { Position } from '../ports/journal.ts';
+import type { PendingOperation, Pipeline } from './pipeline.ts';
+import { RecordType } from './records.ts';
+import { isOutage, type BrokerError } from '../errors.ts';
 
 /**
  * The most call numberings that a partition remembers. Each run of a node has its own. The numbering that has been unused

@@ -1,5 +1,5 @@
-import type { ByteWriter } from '../../base/bytes.js';
-import { RecordType } from './records.js';
+import type { ByteWriter } from '../../base/bytes.ts';
+import { RecordType } from './records.ts';
 
 /* The writers of the records that need the store feature `COMMITS`. Each record ends with its content. */
 

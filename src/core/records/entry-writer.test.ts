@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import { EntryWriter } from './entry-writer.js';
-import { LiveExtents } from './live-extents.js';
+import { ENTRY_HEADER_BYTES } from '../ports/journal.ts';
+import { EntryWriter } from './entry-writer.ts';
+import { LiveExtents } from './live-extents.ts';
 
 describe('entry writer', () => {
   it('builds entries whose bytes stay, whatever is written afterwards', async () => {

@@ -1,5 +1,5 @@
-import { ByteWriter } from '../../base/bytes.js';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../ports/journal.ts';
 
 /** Size of an arena. Entries are placed in it back to back, so that a commit writes a few large buffers. */
 export const ARENA_BYTES = 1024 * 1024;

@@ -1,7 +1,7 @@
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { BrokerError } from '../errors.js';
-import { InvariantViolation, type OnViolation } from '../ports/invariants.js';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BrokerError } from '../errors.ts';
+import { InvariantViolation, type OnViolation } from '../ports/invariants.ts';
 import {
   ENTRY_HEADER_BYTES,
   type Checkpoint,
@@ -10,7 +10,7 @@ import {
   type JournalSpace,
   type JournalStats,
   type Position,
-} from '../ports/journal.js';
+} from '../ports/journal.ts';
 
 const STOPPED = 'the store has stopped after an internal consistency check failed';
 

@@ -1,5 +1,5 @@
-import type { Position } from '../ports/journal.js';
-import { throwViolation, type OnViolation } from '../ports/invariants.js';
+import type { Position } from '../ports/journal.ts';
+import { throwViolation, type OnViolation } from '../ports/invariants.ts';
 
 /** Counts the referenced bytes in each journal extent, to decide which extents to compact or delete. */
 export class LiveExtents {

@@ -1,5 +1,5 @@
-import type { BrokerError } from '../errors.js';
-import type { Position } from '../ports/journal.js';
+import type { BrokerError } from '../errors.ts';
+import type { Position } from '../ports/journal.ts';
 
 /** An entry that is written again if its commit fails, with its callbacks. */
 export interface Lasting {

@@ -1,5 +1,5 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Position } from '../ports/journal.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Position } from '../ports/journal.ts';
 
 /** A page that replaces the keys `[from, to)` of a log's index. In an indexPage record, it follows the log's id. */
 export interface PageRecord {

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BrokerError } from '../errors.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import type { MemoryFaults, MemoryJournal } from '../../journal/memory/index.js';
-import { EntryWriter } from './entry-writer.js';
-import { FIRST_TRY } from './lost-entries.js';
-import type { PendingOperation } from './pipeline.js';
-import { Pipeline } from './pipeline.js';
+import { BrokerError } from '../errors.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import type { MemoryFaults, MemoryJournal } from '../../journal/memory/index.ts';
+import { EntryWriter } from './entry-writer.ts';
+import { FIRST_TRY } from './lost-entries.ts';
+import type { PendingOperation } from './pipeline.ts';
+import { Pipeline } from './pipeline.ts';
 
 const noSpace = (): BrokerError => new BrokerError('unavailable', 'no space');
 const turn = (): Promise<void> => new Promise((resolve) => void setImmediate(resolve));

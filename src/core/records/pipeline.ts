@@ -1,7 +1,7 @@
-import { BrokerError, shuttingDown } from '../errors.js';
-import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.js';
-import { EntryWriter } from './entry-writer.js';
-import { LostEntries, type Lasting } from './lost-entries.js';
+import { BrokerError, shuttingDown } from '../errors.ts';
+import { ENTRY_HEADER_BYTES, type Journal, type JournalListener, type Position } from '../ports/journal.ts';
+import { EntryWriter } from './entry-writer.ts';
+import { LostEntries, type Lasting } from './lost-entries.ts';
 
 /** Waits for an entry: `commit` runs when it is durable (written, if unsynced), `lose` if it fails. */
 export interface PendingOperation {

@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ByteWriter } from '../../base/bytes.js';
-import { writeBatch } from './batch-codec.js';
-import type { ChannelName } from '../channel-name.js';
-import { encodeMessage } from '../message-codec.js';
-import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.js';
-import type { RecordVisitor } from './records.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import { writeBatch } from './batch-codec.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { encodeMessage } from '../message-codec.ts';
+import { blankEnqueueRecord } from '../queue/enqueue/enqueue-record.ts';
+import type { RecordVisitor } from './records.ts';
 import {
   RecordType,
   visitRecords,
@@ -13,7 +13,7 @@ import {
   writeRequeue,
   writeOpenChannel,
   writeSequences,
-} from './records.js';
+} from './records.ts';
 
 const METHODS = [
   ...[

@@ -1,7 +1,7 @@
-import { ByteReader, type ByteWriter } from '../../base/bytes.js';
-import { readBatch } from './batch-codec.js';
-import { bodyBytesAt } from '../message-codec.js';
-import { readPageRecord, type PageRecord } from './page-records.js';
+import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
+import { readBatch } from './batch-codec.ts';
+import { bodyBytesAt } from '../message-codec.ts';
+import { readPageRecord, type PageRecord } from './page-records.ts';
 
 /*
  * An entry's payload is a sequence of records. Each record describes an outcome, with its sequence numbers,

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { batchOf, createBatchLog, readAll } from '../../../test/support/core/batches.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
+import { batchOf, createBatchLog, readAll } from '../../../test/support/core/batches.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
 
 it('restores the index of a batch log from a checkpoint', async () => {
   const clock = new ManualClock();

@@ -1,8 +1,8 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { SavedBatchState } from '../log/batches/batch-state.js';
-import { isBatchLog, type BatchLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import { BATCH_LOG_LIST, type LogRows } from './log-rows.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { SavedBatchState } from '../log/batches/batch-state.ts';
+import { isBatchLog, type BatchLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import { BATCH_LOG_LIST, type LogRows } from './log-rows.ts';
 
 /**
  * A part of a checkpoint's description, which is absent if there are no batch logs and no part follows. For each, it has the id, the

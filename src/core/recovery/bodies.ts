@@ -1,7 +1,7 @@
-import type { Position } from '../ports/journal.js';
-import { State } from '../queue/state/message-table.js';
-import type { PartitionState } from './checkpoint.js';
-import { indexInSorted } from '../../base/binary-search.js';
+import type { Position } from '../ports/journal.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { PartitionState } from './checkpoint.ts';
+import { indexInSorted } from '../../base/binary-search.ts';
 
 /** Every body that a state without index pages refers to, in the order of their positions. A Map would end at 16 million. */
 export class Bodies implements Iterable<readonly [Position, number]> {

@@ -1,6 +1,6 @@
-import type { EventLog } from '../log/event-log.js';
-import type { OnViolation } from '../ports/invariants.js';
-import type { GroupedQueue } from '../queue/state/grouped-queue.js';
+import type { EventLog } from '../log/event-log.ts';
+import type { OnViolation } from '../ports/invariants.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
 
 /** Checks the counts that a checkpoint is about to store. It stores them unsigned, so a negative one would come back as billions. */
 export function assertCounts(

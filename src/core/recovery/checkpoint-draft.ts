@@ -1,8 +1,8 @@
-import type { PartitionState } from './checkpoint.js';
-import { DedupTables } from './dedup-tables.js';
-import { IndexTables } from './index-tables.js';
-import { LogRows } from './log-rows.js';
-import { RegistryTable } from './registry-table.js';
+import type { PartitionState } from './checkpoint.ts';
+import { DedupTables } from './dedup-tables.ts';
+import { IndexTables } from './index-tables.ts';
+import { LogRows } from './log-rows.ts';
+import { RegistryTable } from './registry-table.ts';
 
 /** The parts of one checkpoint that can be made in slices. The checkpoint itself is written in one tick, and completes them. */
 export class CheckpointDraft {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { drain, SimulatedStore } from '../../../test/support/simulated/store.js';
-import type { OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import { CHUNK_SLOTS, MessageTable, SLOT_BYTES, State } from '../queue/state/message-table.js';
-import { CheckpointImage } from './checkpoint-image.js';
+import { drain, SimulatedStore } from '../../../test/support/simulated/store.ts';
+import type { OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { CHUNK_SLOTS, MessageTable, SLOT_BYTES, State } from '../queue/state/message-table.ts';
+import { CheckpointImage } from './checkpoint-image.ts';
 
 const SLOTS = 6 * CHUNK_SLOTS;
 const HEAD = Buffer.from('description');

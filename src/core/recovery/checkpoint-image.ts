@@ -1,6 +1,6 @@
-import { nextTurn } from '../../base/turn.js';
-import { CHUNK_SLOTS, SLOT_BYTES, type Chunk, type MessageTable } from '../queue/state/message-table.js';
-import { copyUsed } from './table-image.js';
+import { nextTurn } from '../../base/turn.ts';
+import { CHUNK_SLOTS, SLOT_BYTES, type Chunk, type MessageTable } from '../queue/state/message-table.ts';
+import { copyUsed } from './table-image.ts';
 
 /** How many chunks `collect` copies in one turn of the event loop. */
 const CHUNKS_PER_TURN = 4;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 const QUEUE = 'q' as ChannelName;
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { createMemoryJournal, type MemoryFaults } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import type { Checkpoint, Journal } from '../ports/journal.js';
-import { Chunk, CHUNK_SLOTS, SLOT_BYTES } from '../queue/state/message-table.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { createMemoryJournal, type MemoryFaults } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { Checkpoint, Journal } from '../ports/journal.ts';
+import { Chunk, CHUNK_SLOTS, SLOT_BYTES } from '../queue/state/message-table.ts';
 
 const channel = 'q' as ChannelName;
 const HEAD_BYTES = 16;

@@ -1,12 +1,12 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import { storedLeaseEnd } from '../../base/clock.js';
-import { runAtOnce } from '../../base/slices.js';
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError } from '../errors.js';
-import { EventLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import type { LogSettings } from '../log-types.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import { storedLeaseEnd } from '../../base/clock.ts';
+import { runAtOnce } from '../../base/slices.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import { EventLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import type { LogSettings } from '../log-types.ts';
 import {
   featuresInUse,
   formatFor,
@@ -14,22 +14,22 @@ import {
   LOG_WINDOWS,
   newestFeatureFormat,
   NUMBERED_CALLS,
-} from '../ports/store-features.js';
-import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import { KeyedGroups } from '../queue/state/keyed-groups.js';
-import { CHUNK_SLOTS, State } from '../queue/state/message-table.js';
-import type { QueueService } from '../queue/queue-service.js';
-import type { SlotList } from '../queue/state/slot-list.js';
-import type { QueueSettings } from '../queue-types.js';
-import type { RegistryStore } from '../registry/registry-store.js';
-import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.js';
-import { CheckpointDraft } from './checkpoint-draft.js';
-import { readGroupStates, writeGroupStates } from './group-state-checkpoint.js';
-import { CheckpointImage } from './checkpoint-image.js';
-import { restoreTable } from './table-image.js';
-import { LOG_LIST } from './log-rows.js';
-import { readPagedLogs, writePagedLogs } from './page-checkpoint.js';
-import { assertCounts } from './checkpoint-counts.js';
+} from '../ports/store-features.ts';
+import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import { KeyedGroups } from '../queue/state/keyed-groups.ts';
+import { CHUNK_SLOTS, State } from '../queue/state/message-table.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import type { SlotList } from '../queue/state/slot-list.ts';
+import type { QueueSettings } from '../queue-types.ts';
+import type { RegistryStore } from '../registry/registry-store.ts';
+import { readBatchLogs, writeBatchLogs } from './batch-checkpoint.ts';
+import { CheckpointDraft } from './checkpoint-draft.ts';
+import { readGroupStates, writeGroupStates } from './group-state-checkpoint.ts';
+import { CheckpointImage } from './checkpoint-image.ts';
+import { restoreTable } from './table-image.ts';
+import { LOG_LIST } from './log-rows.ts';
+import { readPagedLogs, writePagedLogs } from './page-checkpoint.ts';
+import { assertCounts } from './checkpoint-counts.ts';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,

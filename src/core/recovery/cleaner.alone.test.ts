@@ -1,12 +1,12 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { openDiskJournal } from '../../journal/disk/index.js';
-import { openBroker, type OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { openDiskJournal } from '../../journal/disk/index.ts';
+import { openBroker, type OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 const KEPT = 'kept' as ChannelName;
 const PASSING = 'passing' as ChannelName;

@@ -1,13 +1,13 @@
-import { setAsideEvent } from '../log/damaged-events.js';
-import { DamagedBytes, ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import { State } from '../queue/state/message-table.js';
-import { readOrDamage, setAsideWaiting } from '../queue/state/damaged-bodies.js';
-import { ARENA_BYTES, EntryWriter } from '../records/entry-writer.js';
-import { RecordType } from '../records/records.js';
-import { SparseExtents } from './sparse-extents.js';
-import type { PartitionState } from './checkpoint.js';
-import { cleanPages } from './page-cleaner.js';
-import { Survivors, type Survivor } from './survivors.js';
+import { setAsideEvent } from '../log/damaged-events.ts';
+import { DamagedBytes, ENTRY_HEADER_BYTES } from '../ports/journal.ts';
+import { State } from '../queue/state/message-table.ts';
+import { readOrDamage, setAsideWaiting } from '../queue/state/damaged-bodies.ts';
+import { ARENA_BYTES, EntryWriter } from '../records/entry-writer.ts';
+import { RecordType } from '../records/records.ts';
+import { SparseExtents } from './sparse-extents.ts';
+import type { PartitionState } from './checkpoint.ts';
+import { cleanPages } from './page-cleaner.ts';
+import { Survivors, type Survivor } from './survivors.ts';
 
 /** One entry of copies fills an arena at most, unless a single body is larger. */
 const ENTRY_BYTES_MAX = ARENA_BYTES - ENTRY_HEADER_BYTES;

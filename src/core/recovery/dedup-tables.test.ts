@@ -1,11 +1,11 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { shortenSlices } from '../../../test/support/core/short-slices.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
+import { shortenSlices } from '../../../test/support/core/short-slices.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 const QUEUE = 'q' as ChannelName;
 const IDS = 10_000;

@@ -1,7 +1,7 @@
-import { ByteWriter } from '../../base/bytes.js';
-import { Slice } from '../../base/slices.js';
-import type { DedupEntry, GroupedQueue } from '../queue/state/grouped-queue.js';
-import type { QueueStore } from '../queue/state/queue-store.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import { Slice } from '../../base/slices.ts';
+import type { DedupEntry, GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { QueueStore } from '../queue/state/queue-store.ts';
 
 /** The ids that are encoded in one step. */
 const STEP_IDS = 512;

@@ -1,9 +1,9 @@
-import type { ChannelName } from '../channel-name.js';
-import { EventLog } from '../log/event-log.js';
-import type { LogSettings } from '../log-types.js';
-import type { QueueSettings } from '../queue-types.js';
-import type { RegistryEntry } from '../registry/types.js';
-import type { PartitionState } from './checkpoint.js';
+import type { ChannelName } from '../channel-name.ts';
+import { EventLog } from '../log/event-log.ts';
+import type { LogSettings } from '../log-types.ts';
+import type { QueueSettings } from '../queue-types.ts';
+import type { RegistryEntry } from '../registry/types.ts';
+import type { PartitionState } from './checkpoint.ts';
 
 /** What a store holds apart from its messages. The values are shared with their source, which replaces them and never changes them. */
 export interface Definitions {

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../channel-name.js';
-import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
-import type { Journal } from '../ports/journal.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
-import { readOutcome } from '../records/call-outcomes.js';
-import { ChannelKind, visitRecords, type RecordVisitor } from '../records/records.js';
-import type { PartitionState } from './checkpoint.js';
-import { definitionsOf, type Definitions } from './definitions.js';
+import type { ChannelName } from '../channel-name.ts';
+import { DEFAULT_LOG_SETTINGS } from '../log-types.ts';
+import type { Journal } from '../ports/journal.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.ts';
+import { readOutcome } from '../records/call-outcomes.ts';
+import { ChannelKind, visitRecords, type RecordVisitor } from '../records/records.ts';
+import type { PartitionState } from './checkpoint.ts';
+import { definitionsOf, type Definitions } from './definitions.ts';
 
 /**
  * Returns a follower's definitions, including the changes in the entries that its journal holds back. On a quiet cluster,

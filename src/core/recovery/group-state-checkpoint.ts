@@ -1,7 +1,7 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { ChannelName } from '../channel-name.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import type { QueueStore } from '../queue/state/queue-store.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { QueueStore } from '../queue/state/queue-store.ts';
 
 /**
  * The part of a checkpoint's description that follows the batch logs, and is absent if no group has a state and no part follows. For each

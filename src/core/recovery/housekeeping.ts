@@ -1,12 +1,12 @@
-import { BrokerError } from '../errors.js';
-import type { Changes } from '../registry/changes.js';
-import type { PartitionState } from './checkpoint.js';
-import { writeCheckpoint } from './checkpoint.js';
-import { Reclaimer } from './reclaimer.js';
-import { Pager, type PagingFeature } from '../log/pages/pager.js';
-import { CheckpointDraft } from './checkpoint-draft.js';
-import { EVENT_TABLE } from './index-tables.js';
-import { Cleaner } from './cleaner.js';
+import { BrokerError } from '../errors.ts';
+import type { Changes } from '../registry/changes.ts';
+import type { PartitionState } from './checkpoint.ts';
+import { writeCheckpoint } from './checkpoint.ts';
+import { Reclaimer } from './reclaimer.ts';
+import { Pager, type PagingFeature } from '../log/pages/pager.ts';
+import { CheckpointDraft } from './checkpoint-draft.ts';
+import { EVENT_TABLE } from './index-tables.ts';
+import { Cleaner } from './cleaner.ts';
 
 /** Journal bytes between checkpoints, as a multiple of the last one's size. Lower means faster replay. */
 const CHECKPOINT_SPACING = 1.5;

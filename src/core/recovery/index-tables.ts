@@ -1,7 +1,7 @@
-import { setU64, type ByteWriter } from '../../base/bytes.js';
-import { Slice } from '../../base/slices.js';
-import type { EventIndex } from '../log/event-index.js';
-import type { LogService } from '../log/log-service.js';
+import { setU64, type ByteWriter } from '../../base/bytes.ts';
+import { Slice } from '../../base/slices.ts';
+import type { EventIndex } from '../log/event-index.ts';
+import type { LogService } from '../log/log-service.ts';
 
 /** A table of a checkpoint with one row for each event in the tail of an index. */
 export interface Table {

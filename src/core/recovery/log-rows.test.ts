@@ -1,19 +1,19 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { batchOf, createBatchLog } from '../../../test/support/core/batches.js';
-import { shortenSlices } from '../../../test/support/core/short-slices.js';
-import { ByteWriter } from '../../base/bytes.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import { channelName } from '../channel-name.js';
-import type { SavedBatchState } from '../log/batches/batch-state.js';
-import { EventLog, isBatchLog, type BatchLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
-import { IndexTables } from './index-tables.js';
-import { BATCH_LOG_LIST, LOG_LIST, LogRows, PREPARED_LOGS_MIN } from './log-rows.js';
+import { batchOf, createBatchLog } from '../../../test/support/core/batches.ts';
+import { shortenSlices } from '../../../test/support/core/short-slices.ts';
+import { ByteWriter } from '../../base/bytes.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import { channelName } from '../channel-name.ts';
+import type { SavedBatchState } from '../log/batches/batch-state.ts';
+import { EventLog, isBatchLog, type BatchLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import { DEFAULT_LOG_SETTINGS } from '../log-types.ts';
+import { IndexTables } from './index-tables.ts';
+import { BATCH_LOG_LIST, LOG_LIST, LogRows, PREPARED_LOGS_MIN } from './log-rows.ts';
 
 describe('a checkpoint of many logs', () => {
   const LOGS = 3 * PREPARED_LOGS_MIN;

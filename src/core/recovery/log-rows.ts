@@ -1,11 +1,11 @@
-import { ByteWriter } from '../../base/bytes.js';
-import { hasEntries } from '../../base/has-entries.js';
-import { Slice } from '../../base/slices.js';
-import type { SavedBatchState } from '../log/batches/batch-state.js';
-import type { EventLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import type { LogSettings } from '../log-types.js';
-import { BATCH_TABLE, EVENT_TABLE, IndexTables, type Table } from './index-tables.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import { hasEntries } from '../../base/has-entries.ts';
+import { Slice } from '../../base/slices.ts';
+import type { SavedBatchState } from '../log/batches/batch-state.ts';
+import type { EventLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import type { LogSettings } from '../log-types.ts';
+import { BATCH_TABLE, EVENT_TABLE, IndexTables, type Table } from './index-tables.ts';
 
 /** The logs that are looked at in one step. */
 const STEP_LOGS = 32;

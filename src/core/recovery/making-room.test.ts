@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import { quietTurns } from '../../../test/support/harness/turns.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { quietTurns } from '../../../test/support/harness/turns.ts';
 
 const QUEUE = 'q' as ChannelName;
 const EXTENT_BYTES = 64 * 1024;

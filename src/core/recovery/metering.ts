@@ -1,7 +1,7 @@
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import type { LogService } from '../log/log-service.js';
-import type { MeteredChannel } from '../storage-quotas/tally.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import type { LogService } from '../log/log-service.ts';
+import type { MeteredChannel } from '../storage-quotas/tally.ts';
 
 /** Counts a recovered partition's channels, and those that it creates later, in their storage quotas. Returns the function that ends it. */
 export function startMetering(core: CoreContext, logs: LogService): (() => void) | undefined {

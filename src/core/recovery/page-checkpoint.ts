@@ -1,7 +1,7 @@
-import type { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { EventLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import { StoredPage } from '../log/pages/stored-page.js';
+import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { EventLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import { StoredPage } from '../log/pages/stored-page.ts';
 
 /** A part of a checkpoint's description, which is absent if no log has index pages and no part follows. For each that has: its id, first key and summaries. */
 export function writePagedLogs(

@@ -1,9 +1,9 @@
-import type { EventLog } from '../log/event-log.js';
-import { isOutdated, type IndexPart } from '../log/pages/index-pages.js';
-import { PageDraft } from '../log/pages/page-writer.js';
-import { DamagedBytes, type Position } from '../ports/journal.js';
-import { readOrDamage } from '../queue/state/damaged-bodies.js';
-import type { PartitionState } from './checkpoint.js';
+import type { EventLog } from '../log/event-log.ts';
+import { isOutdated, type IndexPart } from '../log/pages/index-pages.ts';
+import { PageDraft } from '../log/pages/page-writer.ts';
+import { DamagedBytes, type Position } from '../ports/journal.ts';
+import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import type { PartitionState } from './checkpoint.ts';
 
 /** Bytes of bodies after which a page is written, even if more of its bodies have to move. */
 const ENTRY_BYTES = 1024 * 1024;

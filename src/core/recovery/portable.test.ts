@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { StoppedJournals } from '../../../test/support/core/stopped-journals.js';
-import { channelName } from '../channel-name.js';
-import { CONTROLLER } from '../ports/peer-partitions.js';
-import { importState, type PortableItem } from './portable.js';
+import { StoppedJournals } from '../../../test/support/core/stopped-journals.ts';
+import { channelName } from '../channel-name.ts';
+import { CONTROLLER } from '../ports/peer-partitions.ts';
+import { importState, type PortableItem } from './portable.ts';
 
 const channel = channelName('q');
 const UNFINISHED = /import into this store did not finish/;

@@ -1,19 +1,19 @@
-import { BrokerError } from '../errors.js';
-import { setAsideEvent } from '../log/damaged-events.js';
-import { DamagedBytes } from '../ports/journal.js';
-import type { Journal, Position } from '../ports/journal.js';
-import { featuresInUse, formatFor } from '../ports/store-features.js';
-import { State } from '../queue/state/message-table.js';
-import { BodyWriter, Losses } from '../records/body-writer.js';
-import { RecordType } from '../records/records.js';
-import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.js';
-import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.js';
-import { Recovery } from './recovery.js';
-import { emptyState, recoveredState, type StoppedParts } from './stopped-state.js';
-import { Bodies } from './bodies.js';
-import { CheckpointDraft } from './checkpoint-draft.js';
-import { IMPORT_BEGUN } from './unfinished-import.js';
-import { requireExportable } from './whole-indexes.js';
+import { BrokerError } from '../errors.ts';
+import { setAsideEvent } from '../log/damaged-events.ts';
+import { DamagedBytes } from '../ports/journal.ts';
+import type { Journal, Position } from '../ports/journal.ts';
+import { featuresInUse, formatFor } from '../ports/store-features.ts';
+import { State } from '../queue/state/message-table.ts';
+import { BodyWriter, Losses } from '../records/body-writer.ts';
+import { RecordType } from '../records/records.ts';
+import { readCheckpoint, writeCheckpoint, type PartitionState } from './checkpoint.ts';
+import { readOrDamage, setAsidePicked } from '../queue/state/damaged-bodies.ts';
+import { Recovery } from './recovery.ts';
+import { emptyState, recoveredState, type StoppedParts } from './stopped-state.ts';
+import { Bodies } from './bodies.ts';
+import { CheckpointDraft } from './checkpoint-draft.ts';
+import { IMPORT_BEGUN } from './unfinished-import.ts';
+import { requireExportable } from './whole-indexes.ts';
 
 /**
  * One item of an export: a part of the state, or a body that the state refers to. The state comes first, so

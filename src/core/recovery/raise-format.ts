@@ -1,7 +1,7 @@
-import { BrokerError, shuttingDown } from '../errors.js';
-import { formatFor } from '../ports/store-features.js';
-import type { PartitionState } from './checkpoint.js';
-import type { Housekeeping } from './housekeeping.js';
+import { BrokerError, shuttingDown } from '../errors.ts';
+import { formatFor } from '../ports/store-features.ts';
+import type { PartitionState } from './checkpoint.ts';
+import type { Housekeeping } from './housekeeping.ts';
 
 /** A journal keeps two checkpoints and falls back to the older one, so both must have the new format. */
 const CHECKPOINTS_KEPT = 2;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { drain, SimulatedStore } from '../../../test/support/simulated/store.js';
-import type { OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
+import { drain, SimulatedStore } from '../../../test/support/simulated/store.ts';
+import type { OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 const QUEUE = 'q' as ChannelName;
 const OTHER = 'other' as ChannelName;

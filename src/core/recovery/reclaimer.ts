@@ -1,5 +1,5 @@
-import { BrokerError } from '../errors.js';
-import type { CoreContext } from '../core-context.js';
+import { BrokerError } from '../errors.ts';
+import type { CoreContext } from '../core-context.ts';
 
 /** With enough free space, extents are freed at most this often, and not within this time of a regular checkpoint. */
 const AT_REST_PAUSE_MS = 10_000;

@@ -1,26 +1,26 @@
-import { State } from '../queue/state/message-table.js';
-import type { ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { isBatch, readBatch } from '../records/batch-codec.js';
-import { applyRewrite } from '../log/batches/batch-rewrites.js';
-import { setCursor, EventLog, isBatchLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import type { LogSettings } from '../log-types.js';
-import { DEFAULT_LOG_SETTINGS } from '../log-types.js';
-import { requireKnownFeature, STORE_FEATURE_KIND } from '../ports/store-features.js';
-import { setExtras } from '../queue/enqueue/enqueue-record.js';
-import type { StoredState } from '../queue/state/group-states.js';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import { applyTransfer } from '../queue/enqueue/transfer-record.js';
-import { applyPurge } from '../queue/settle/purge.js';
-import type { QueueService } from '../queue/queue-service.js';
-import { placeBack } from '../queue/settle/returns.js';
-import type { QueueSettings } from '../queue-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.js';
-import type { RegistryStore } from '../registry/registry-store.js';
-import { MessageView, mintedId } from '../message-codec.js';
-import { StagedSlots } from './staged-slots.js';
-import { IMPORT_BEGUN, unfinishedImport } from './unfinished-import.js';
+import { State } from '../queue/state/message-table.ts';
+import type { ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { isBatch, readBatch } from '../records/batch-codec.ts';
+import { applyRewrite } from '../log/batches/batch-rewrites.ts';
+import { setCursor, EventLog, isBatchLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import type { LogSettings } from '../log-types.ts';
+import { DEFAULT_LOG_SETTINGS } from '../log-types.ts';
+import { requireKnownFeature, STORE_FEATURE_KIND } from '../ports/store-features.ts';
+import { setExtras } from '../queue/enqueue/enqueue-record.ts';
+import type { StoredState } from '../queue/state/group-states.ts';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import { applyTransfer } from '../queue/enqueue/transfer-record.ts';
+import { applyPurge } from '../queue/settle/purge.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import { placeBack } from '../queue/settle/returns.ts';
+import type { QueueSettings } from '../queue-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.ts';
+import type { RegistryStore } from '../registry/registry-store.ts';
+import { MessageView, mintedId } from '../message-codec.ts';
+import { StagedSlots } from './staged-slots.ts';
+import { IMPORT_BEGUN, unfinishedImport } from './unfinished-import.ts';
 import type {
   BatchEdit,
   EnqueueRecord,
@@ -29,11 +29,11 @@ import type {
   OpenChannel,
   RecordVisitor,
   Stored,
-} from '../records/records.js';
-import { ChannelKind } from '../records/records.js';
-import type { PageRecord } from '../records/page-records.js';
-import type { ByteReader } from '../../base/bytes.js';
-import type { WindowChange } from '../log/windows/window.js';
+} from '../records/records.ts';
+import { ChannelKind } from '../records/records.ts';
+import type { PageRecord } from '../records/page-records.ts';
+import type { ByteReader } from '../../base/bytes.ts';
+import type { WindowChange } from '../log/windows/window.ts';
 
 interface Parts {
   readonly core: CoreContext;

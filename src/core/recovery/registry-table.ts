@@ -1,7 +1,7 @@
-import { ByteWriter } from '../../base/bytes.js';
-import { Slice } from '../../base/slices.js';
-import type { RegistryStore } from '../registry/registry-store.js';
-import type { RegistryEntry } from '../registry/types.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import { Slice } from '../../base/slices.ts';
+import type { RegistryStore } from '../registry/registry-store.ts';
+import type { RegistryEntry } from '../registry/types.ts';
 
 /** The entries that are encoded in one step. */
 const STEP_ENTRIES = 128;

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RecordingLog } from '../../../test/support/core/disk-store.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 const channel = 'q' as ChannelName;
 

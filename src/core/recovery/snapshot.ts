@@ -1,14 +1,14 @@
-import { realTime, type Timer } from '../../base/clock.js';
-import { nextTurn } from '../../base/turn.js';
-import { within } from '../../base/within.js';
-import { BrokerError } from '../errors.js';
-import { ENTRY_HEADER_BYTES, type Position } from '../ports/journal.js';
-import { notLeader } from '../ports/leadership.js';
-import { EntryWriter } from '../records/entry-writer.js';
-import { writeCheckpoint, type PartitionState } from './checkpoint.js';
-import type { Housekeeping } from './housekeeping.js';
-import type { CheckpointImage } from './checkpoint-image.js';
-import { CheckpointDraft } from './checkpoint-draft.js';
+import { realTime, type Timer } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { within } from '../../base/within.ts';
+import { BrokerError } from '../errors.ts';
+import { ENTRY_HEADER_BYTES, type Position } from '../ports/journal.ts';
+import { notLeader } from '../ports/leadership.ts';
+import { EntryWriter } from '../records/entry-writer.ts';
+import { writeCheckpoint, type PartitionState } from './checkpoint.ts';
+import type { Housekeeping } from './housekeeping.ts';
+import type { CheckpointImage } from './checkpoint-image.ts';
+import { CheckpointDraft } from './checkpoint-draft.ts';
 
 /** How long a snapshot waits for a moment with a valid lease, and without a registry change or a seek in progress. */
 const QUIET_WAIT_MS_MAX = 10_000;

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { silentLog } from '../../base/log.js';
-import { ManualClock } from '../../base/clock.js';
-import { nextTurn } from '../../base/turn.js';
-import { createMemoryJournal, type MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import { ENTRY_HEADER_BYTES } from '../ports/journal.js';
-import { LiveExtents } from '../records/live-extents.js';
-import { RecordType } from '../records/records.js';
+import { silentLog } from '../../base/log.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { createMemoryJournal, type MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { ENTRY_HEADER_BYTES } from '../ports/journal.ts';
+import { LiveExtents } from '../records/live-extents.ts';
+import { RecordType } from '../records/records.ts';
 
 const LOG = 'topic' as ChannelName;
 const QUEUES = Array.from({ length: 20 }, (_, i) => `subscription-${String(i)}` as ChannelName);

@@ -1,5 +1,5 @@
-import { State } from '../queue/state/message-table.js';
-import type { PartitionState } from './checkpoint.js';
+import { State } from '../queue/state/message-table.ts';
+import type { PartitionState } from './checkpoint.ts';
 
 /** Shared extents measured per round. That takes one pass over all messages and a bit per 8 extent bytes. */
 const LOOKS_MAX = 8;

@@ -1,10 +1,10 @@
-import { EventLog } from '../log/event-log.js';
-import { listedSlots } from '../log/held-copies.js';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.js';
-import { State } from '../queue/state/message-table.js';
-import type { QueueStore } from '../queue/state/queue-store.js';
-import type { RegistryEntry } from '../registry/types.js';
-import type { PartitionState } from './checkpoint.js';
+import { EventLog } from '../log/event-log.ts';
+import { listedSlots } from '../log/held-copies.ts';
+import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { QueueStore } from '../queue/state/queue-store.ts';
+import type { RegistryEntry } from '../registry/types.ts';
+import type { PartitionState } from './checkpoint.ts';
 
 /*
  * Copies channels between states that are not being served. A copy gets the next id of the target state and

@@ -1,24 +1,24 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { MemoryAccount } from '../../base/memory/account.js';
-import { Scheduler, Timeouts } from '../../base/scheduler.js';
-import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.js';
-import { LogService } from '../log/log-service.js';
-import type { Journal } from '../ports/journal.js';
-import { UNCONTESTED } from '../ports/leadership.js';
-import { ChannelIds } from '../queue/state/channels.js';
-import { QueueService } from '../queue/queue-service.js';
-import { QueueStore } from '../queue/state/queue-store.js';
-import { RegistryStore } from '../registry/registry-store.js';
-import { readCheckpoint, type PartitionState } from './checkpoint.js';
-import { LiveExtents } from '../records/live-extents.js';
-import { Pipeline } from '../records/pipeline.js';
-import { Recovery } from './recovery.js';
-import { RecordType, visitRecords } from '../records/records.js';
-import { MessageEvents } from '../ports/observer.js';
-import { loadWholeIndexes } from './whole-indexes.js';
-import { GuardedJournal } from '../records/guarded-journal.js';
-import { CallOutcomes } from '../records/call-outcomes.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { MemoryAccount } from '../../base/memory/account.ts';
+import { Scheduler, Timeouts } from '../../base/scheduler.ts';
+import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.ts';
+import { LogService } from '../log/log-service.ts';
+import type { Journal } from '../ports/journal.ts';
+import { UNCONTESTED } from '../ports/leadership.ts';
+import { ChannelIds } from '../queue/state/channels.ts';
+import { QueueService } from '../queue/queue-service.ts';
+import { QueueStore } from '../queue/state/queue-store.ts';
+import { RegistryStore } from '../registry/registry-store.ts';
+import { readCheckpoint, type PartitionState } from './checkpoint.ts';
+import { LiveExtents } from '../records/live-extents.ts';
+import { Pipeline } from '../records/pipeline.ts';
+import { Recovery } from './recovery.ts';
+import { RecordType, visitRecords } from '../records/records.ts';
+import { MessageEvents } from '../ports/observer.ts';
+import { loadWholeIndexes } from './whole-indexes.ts';
+import { GuardedJournal } from '../records/guarded-journal.ts';
+import { CallOutcomes } from '../records/call-outcomes.ts';
 
 export interface StoppedParts {
   /** Opened but not started. The caller closes it. */

@@ -1,9 +1,9 @@
-import { Slice } from '../../base/slices.js';
-import type { EventLog } from '../log/event-log.js';
-import type { IndexPart } from '../log/pages/index-pages.js';
-import type { Position } from '../ports/journal.js';
-import { State } from '../queue/state/message-table.js';
-import type { PartitionState } from './checkpoint.js';
+import { Slice } from '../../base/slices.ts';
+import type { EventLog } from '../log/event-log.ts';
+import type { IndexPart } from '../log/pages/index-pages.ts';
+import type { Position } from '../ports/journal.ts';
+import { State } from '../queue/state/message-table.ts';
+import type { PartitionState } from './checkpoint.ts';
 
 /** Bodies are grouped by the span of the journal in which they begin. */
 const SPAN_BYTES = 256 * 1024;

@@ -1,6 +1,6 @@
-import type { CoreContext } from '../core-context.js';
-import type { Queue } from '../queue/state/grouped-queue.js';
-import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/state/message-table.js';
+import type { CoreContext } from '../core-context.ts';
+import type { Queue } from '../queue/state/grouped-queue.ts';
+import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/state/message-table.ts';
 
 /* The message table's format in a checkpoint, where it follows the description. See `checkpoint.ts`. */
 const CHUNK_BYTES = CHUNK_SLOTS * SLOT_BYTES;

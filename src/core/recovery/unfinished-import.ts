@@ -1,7 +1,7 @@
-import { ByteReader } from '../../base/bytes.js';
-import { BrokerError } from '../errors.js';
-import type { Position } from '../ports/journal.js';
-import { RecordType } from '../records/records.js';
+import { ByteReader } from '../../base/bytes.ts';
+import { BrokerError } from '../errors.ts';
+import type { Position } from '../ports/journal.ts';
+import { RecordType } from '../records/records.ts';
 
 /**
  * An import begins by writing an empty body from this position, which no real body has, and ends with a checkpoint behind it. So only

@@ -1,10 +1,10 @@
-import type { AbortedTransaction } from '../batch-types.js';
-import { EventIndex } from '../log/event-index.js';
-import type { EventLog } from '../log/event-log.js';
-import { readOrDamage } from '../queue/state/damaged-bodies.js';
-import { isBatch, readBatch } from '../records/batch-codec.js';
-import type { PartitionState } from './checkpoint.js';
-import { BrokerError } from '../errors.js';
+import type { AbortedTransaction } from '../batch-types.ts';
+import { EventIndex } from '../log/event-index.ts';
+import type { EventLog } from '../log/event-log.ts';
+import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import { isBatch, readBatch } from '../records/batch-codec.ts';
+import type { PartitionState } from './checkpoint.ts';
+import { BrokerError } from '../errors.ts';
 
 /** An import reads the state into one buffer, which holds at most 4 GiB. */
 const EXPORT_EVENTS_MAX = 100_000_000;

@@ -1,18 +1,18 @@
-import { channelNameProblem, type ChannelName } from '../channel-name.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError, TooLarge } from '../errors.js';
-import type { EventLog } from '../log/event-log.js';
-import type { LogService } from '../log/log-service.js';
-import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../log-types.js';
-import { EntryWriter } from '../records/entry-writer.js';
-import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.js';
-import type { GroupedQueue } from '../queue/state/grouped-queue.js';
-import type { QueueService } from '../queue/queue-service.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../queue-types.js';
-import { notIdle, versionConflict } from './conflicts.js';
-import type { RegistryStore } from './registry-store.js';
-import type { Change, Deletion } from './types.js';
-import { hasOnlyLeases, isEmpty, waitingIn } from '../queue/state/bounds.js';
+import { channelNameProblem, type ChannelName } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError, TooLarge } from '../errors.ts';
+import type { EventLog } from '../log/event-log.ts';
+import type { LogService } from '../log/log-service.ts';
+import { DEFAULT_LOG_SETTINGS, INHERITED_LOG_SETTINGS, type LogSettings } from '../log-types.ts';
+import { EntryWriter } from '../records/entry-writer.ts';
+import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { QueueService } from '../queue/queue-service.ts';
+import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../queue-types.ts';
+import { notIdle, versionConflict } from './conflicts.ts';
+import type { RegistryStore } from './registry-store.ts';
+import type { Change, Deletion } from './types.ts';
+import { hasOnlyLeases, isEmpty, waitingIn } from '../queue/state/bounds.ts';
 
 /** Largest registry value, as JSON. */
 export const REGISTRY_VALUE_BYTES_MAX = 1024 * 1024;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { RecordingLog } from '../../../test/support/core/disk-store.js';
-import { ManualClock } from '../../base/clock.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import type { MemoryFaults, MemoryJournal } from '../../journal/memory/index.js';
-import type { OpenBroker } from '../broker.js';
-import { openBroker } from '../broker.js';
-import type { ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import type { Change } from './types.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import type { MemoryFaults, MemoryJournal } from '../../journal/memory/index.ts';
+import type { OpenBroker } from '../broker.ts';
+import { openBroker } from '../broker.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import type { Change } from './types.ts';
 
 const on = (name: string): ChannelName => name as ChannelName;
 

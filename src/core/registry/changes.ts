@@ -1,13 +1,13 @@
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { nextTurn } from '../../base/turn.js';
-import type { CoreContext } from '../core-context.js';
-import { BrokerError, shuttingDown } from '../errors.js';
-import { ChangeSteps, type ChangedParts, type Step } from './change-steps.js';
-import { Touched } from './touched.js';
-import { CHANNEL_NAMES, type Change } from './types.js';
-import { UNCONTESTED } from '../ports/leadership.js';
-import { STORE_FEATURE_KIND } from '../ports/store-features.js';
-import type { ChannelName } from '../channel-name.js';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { nextTurn } from '../../base/turn.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError, shuttingDown } from '../errors.ts';
+import { ChangeSteps, type ChangedParts, type Step } from './change-steps.ts';
+import { Touched } from './touched.ts';
+import { CHANNEL_NAMES, type Change } from './types.ts';
+import { UNCONTESTED } from '../ports/leadership.ts';
+import { STORE_FEATURE_KIND } from '../ports/store-features.ts';
+import type { ChannelName } from '../channel-name.ts';
 
 /** Most batches in one round, to keep each tick short. */
 const ROUND_MAX = 256;

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { BrokerError } from '../errors.js';
-import { retryOnConflict, versionConflict } from './conflicts.js';
-import { RegistryStore } from './registry-store.js';
+import { BrokerError } from '../errors.ts';
+import { retryOnConflict, versionConflict } from './conflicts.ts';
+import { RegistryStore } from './registry-store.ts';
 
 function failOnce(error: BrokerError): Promise<string> {
   const update = vi.fn<() => Promise<string>>().mockRejectedValueOnce(error).mockResolvedValue('retried');

@@ -1,5 +1,5 @@
-import { BrokerError } from '../errors.js';
-import type { RegistryView } from './types.js';
+import { BrokerError } from '../errors.ts';
+import type { RegistryView } from './types.ts';
 
 /** Conflicts that one call may lose in a row. Only calls that have not conflicted yet compete with it. */
 const ATTEMPTS_MAX = 1_000;

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RecordingLog } from '../../../test/support/core/disk-store.js';
-import { ManualClock } from '../../base/clock.js';
-import { nextTurn } from '../../base/turn.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../broker.js';
-import { channelName, type ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import { COMMITS, useStoreFeature } from '../ports/store-features.js';
-import type { DeadLetterSettings, Delivery } from '../queue-types.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../broker.ts';
+import { channelName, type ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import { COMMITS, useStoreFeature } from '../ports/store-features.ts';
+import type { DeadLetterSettings, Delivery } from '../queue-types.ts';
 
 const SOURCE = channelName('source');
 const TARGET = channelName('target');

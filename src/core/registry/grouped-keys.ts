@@ -1,5 +1,5 @@
-import { SortedKeys } from '../../base/sorted-keys.js';
-import type { RegistryEntry, RegistryIndex } from './types.js';
+import { SortedKeys } from '../../base/sorted-keys.ts';
+import type { RegistryEntry, RegistryIndex } from './types.ts';
 
 /** The contents of one `RegistryIndex`: the keys of each group, sorted. */
 export class GroupedKeys {

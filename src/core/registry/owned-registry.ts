@@ -1,5 +1,5 @@
-import { notLeader, type Leadership } from '../ports/leadership.js';
-import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
+import { notLeader, type Leadership } from '../ports/leadership.ts';
+import type { RegistryEntry, RegistryIndex, RegistryView } from './types.ts';
 
 /** A leader's registry. Reads fail while leadership is in doubt, since another node may have changed it. */
 export class OwnedRegistry implements RegistryView {

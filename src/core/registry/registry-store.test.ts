@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RegistryStore } from './registry-store.js';
-import type { RegistryEntry } from './types.js';
+import { RegistryStore } from './registry-store.ts';
+import type { RegistryEntry } from './types.ts';
 
 const keysOf = (entries: Iterable<RegistryEntry>): string[] => [...entries].map(({ key }) => key);
 

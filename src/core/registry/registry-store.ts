@@ -1,6 +1,6 @@
-import { SortedKeys } from '../../base/sorted-keys.js';
-import { GroupedKeys } from './grouped-keys.js';
-import type { RegistryEntry, RegistryIndex, RegistryView } from './types.js';
+import { SortedKeys } from '../../base/sorted-keys.ts';
+import { GroupedKeys } from './grouped-keys.ts';
+import type { RegistryEntry, RegistryIndex, RegistryView } from './types.ts';
 
 /** Memory overhead per entry, and the ratio of a value's memory to the length of its JSON. */
 const ENTRY_BYTES = 256;

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../channel-name.js';
-import type { Channels } from '../queue/state/channels.js';
-import type { Change } from './types.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { Channels } from '../queue/state/channels.ts';
+import type { Change } from './types.ts';
 
 /**
  * The keys and channels that the batches of one round touch. Batches with none in common give the same result

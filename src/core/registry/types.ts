@@ -1,15 +1,15 @@
-import type { ChannelName } from '../channel-name.js';
-import type { LogSettings } from '../log-types.js';
-import type { ChannelTarget } from '../ports/placement.js';
-import type { RecordChange } from '../ports/registry-view.js';
-import type { QueueSettings } from '../queue-types.js';
+import type { ChannelName } from '../channel-name.ts';
+import type { LogSettings } from '../log-types.ts';
+import type { ChannelTarget } from '../ports/placement.ts';
+import type { RecordChange } from '../ports/registry-view.ts';
+import type { QueueSettings } from '../queue-types.ts';
 
 export {
   CHANNEL_NAMES,
   type RegistryEntry,
   type RegistryIndex,
   type RegistryView,
-} from '../ports/registry-view.js';
+} from '../ports/registry-view.ts';
 
 export type Change =
   | RecordChange

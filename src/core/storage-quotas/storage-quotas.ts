@@ -1,6 +1,6 @@
-import { isInternal, type ChannelName } from '../channel-name.js';
-import { BrokerError } from '../errors.js';
-import { Tally, type StorageQuota } from './tally.js';
+import { isInternal, type ChannelName } from '../channel-name.ts';
+import { BrokerError } from '../errors.ts';
+import { Tally, type StorageQuota } from './tally.ts';
 
 /** Number of channels whose quotas are cached. A full cache is cleared. */
 const CACHED_CHANNELS_MAX = 10_000;

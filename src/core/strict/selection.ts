@@ -1,4 +1,4 @@
-import type { StrictPoint } from './points.js';
+import type { StrictPoint } from './points.ts';
 
 export const ALL_POINTS = 'all';
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { strictPoints } from './points.js';
-import { STRICT_LIMITS, StrictMode } from './strict-mode.js';
+import { strictPoints } from './points.ts';
+import { STRICT_LIMITS, StrictMode } from './strict-mode.ts';
 
 const ROW = { rule: 'A rule.', otherwise: 'It passes.', source: 'The manual' };
 const POINTS = strictPoints('Tests', { 'first-rule': ROW, 'second-rule': ROW });

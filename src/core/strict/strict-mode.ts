@@ -1,7 +1,7 @@
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../errors.js';
-import type { StrictPoint } from './points.js';
-import { selectPoints, type PointSelection } from './selection.js';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../errors.ts';
+import type { StrictPoint } from './points.ts';
+import { selectPoints, type PointSelection } from './selection.ts';
 
 export const STRICT_LIMITS = {
   /** Resources that are remembered and warned about for each point, so that a frequent point cannot hide the others. */

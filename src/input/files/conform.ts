@@ -1,10 +1,10 @@
 import type * as v from 'valibot';
-import { longIntegerAt, withLongIntegers, keepNumberText, NUMBER_TEXT } from '../../base/exact-json.js';
-import { isTable, readShape, type Table } from '../schemas/read.js';
-import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.js';
-import type { Path, Problem } from './problem.js';
-import { asBoolean, asNumber, asText, asUntyped, Unquoted } from './scalars.js';
-import { closestName, didYouMean, folded, likelyName } from './suggest.js';
+import { longIntegerAt, withLongIntegers, keepNumberText, NUMBER_TEXT } from '../../base/exact-json.ts';
+import { isTable, readShape, type Table } from '../schemas/read.ts';
+import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.ts';
+import type { Path, Problem } from './problem.ts';
+import { asBoolean, asNumber, asText, asUntyped, Unquoted } from './scalars.ts';
+import { closestName, didYouMean, folded, likelyName } from './suggest.ts';
 
 /** Levels of nesting that are converted; anything deeper is passed on as it is. */
 const DEPTH_MAX = 64;

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { ContentError, lineAt } from './problem.js';
+import { ContentError, lineAt } from './problem.ts';
 
 /** Bytes that are examined to recognize UTF-16 without a byte order mark. */
 const SAMPLE_BYTES = 512;

@@ -1,7 +1,7 @@
-import { JSON_DEPTH_MAX } from '../../base/json-depth.js';
-import { isTable } from '../schemas/read.js';
-import { ContentError } from './problem.js';
-import { Unquoted } from './scalars.js';
+import { JSON_DEPTH_MAX } from '../../base/json-depth.ts';
+import { isTable } from '../schemas/read.ts';
+import { ContentError } from './problem.ts';
+import { Unquoted } from './scalars.ts';
 
 /** Levels of maps and lists in a file, also after its aliases and variables have been expanded. */
 const NESTING_MAX = JSON_DEPTH_MAX;

@@ -1,14 +1,14 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../test/support/harness/folder.js';
-import { conform } from './conform.js';
-import { decodeText } from './encoding.js';
-import { parseJson } from './json.js';
-import { ContentError } from './problem.js';
-import { pemIn, readCredentialFile, readPemFile, readSharedSecretFile, readTextFile } from './read-file.js';
-import { escapeVariables, expandVariables } from './variables.js';
-import { parseYaml } from './yaml.js';
+import { temporaryFolder } from '../../../test/support/harness/folder.ts';
+import { conform } from './conform.ts';
+import { decodeText } from './encoding.ts';
+import { parseJson } from './json.ts';
+import { ContentError } from './problem.ts';
+import { pemIn, readCredentialFile, readPemFile, readSharedSecretFile, readTextFile } from './read-file.ts';
+import { escapeVariables, expandVariables } from './variables.ts';
+import { parseYaml } from './yaml.ts';
 
 function errorOf(read: () => unknown): string {
   try {

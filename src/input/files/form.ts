@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { partsOf, type Part } from '../schemas/parts.js';
-import type { Table } from '../schemas/read.js';
+import { partsOf, type Part } from '../schemas/parts.ts';
+import type { Table } from '../schemas/read.ts';
 
 /** What a field holds, as far as that decides how its written value is read. Bounds and patterns are left to the schema. */
 export type Form =

@@ -1,7 +1,7 @@
-import { keepingNumbers } from '../../base/exact-json.js';
-import { isJsonTooDeep } from '../../base/json-depth.js';
-import { nestingError } from './expansion.js';
-import { ContentError, lineAt, pastingError } from './problem.js';
+import { keepingNumbers } from '../../base/exact-json.ts';
+import { isJsonTooDeep } from '../../base/json-depth.ts';
+import { nestingError } from './expansion.ts';
+import { ContentError, lineAt, pastingError } from './problem.ts';
 
 const STRING = String.raw`"[^"\\\n]*(?:\\.[^"\\\n]*)*"`;
 /** An unclosed string or comment is matched too, so that no text is scanned twice. */

@@ -1,5 +1,5 @@
 import { createPrivateKey } from 'node:crypto';
-import { FileError, readTextFile } from './read-file.js';
+import { FileError, readTextFile } from './read-file.ts';
 
 /** PKCS #8, and the older format of `openssl rsa -aes256`. */
 const ENCRYPTED = /^(-----BEGIN ENCRYPTED PRIVATE KEY-----|Proc-Type: *4, *ENCRYPTED)/m;

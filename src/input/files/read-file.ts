@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
-import { reasonOf } from '../../base/file-error.js';
-import { decodeText } from './encoding.js';
-import { ContentError } from './problem.js';
+import { reasonOf } from '../../base/file-error.ts';
+import { decodeText } from './encoding.ts';
+import { ContentError } from './problem.ts';
 
 const PEM_START = '-----BEGIN';
 const FILE_BYTES_MAX = 256 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import { NUMBER_TEXT } from '../../base/exact-json.js';
+import { NUMBER_TEXT } from '../../base/exact-json.ts';
 
 /** A YAML scalar without quotes. Its type is decided by the field it is for, so `007` can stay text. */
 export class Unquoted {

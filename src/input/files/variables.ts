@@ -1,7 +1,7 @@
-import { longIntegerAt } from '../../base/exact-json.js';
-import { isTable } from '../schemas/read.js';
-import type { Path, Problem } from './problem.js';
-import { Unquoted } from './scalars.js';
+import { longIntegerAt } from '../../base/exact-json.ts';
+import { isTable } from '../schemas/read.ts';
+import type { Path, Problem } from './problem.ts';
+import { Unquoted } from './scalars.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -11,13 +11,13 @@ import {
   type Scalar,
   type YAMLMap,
 } from 'yaml';
-import { isJsonTooDeep } from '../../base/json-depth.js';
-import { isTable, type Table } from '../schemas/read.js';
-import { checkNesting, nestingError } from './expansion.js';
-import { tryJson, withoutJsonComments } from './json.js';
-import { withStrictIndentation } from './loose-yaml.js';
-import { ContentError, lineAt, pastingError, type Path } from './problem.js';
-import { Unquoted } from './scalars.js';
+import { isJsonTooDeep } from '../../base/json-depth.ts';
+import { isTable, type Table } from '../schemas/read.ts';
+import { checkNesting, nestingError } from './expansion.ts';
+import { tryJson, withoutJsonComments } from './json.ts';
+import { withStrictIndentation } from './loose-yaml.ts';
+import { ContentError, lineAt, pastingError, type Path } from './problem.ts';
+import { Unquoted } from './scalars.ts';
 
 /** Values of one document, with every alias counted as a copy. */
 const VALUES_MAX = 2_000_000;

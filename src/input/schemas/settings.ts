@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { orPlainName, writtenAs } from '../files/form.js';
-import { oneOf, whole } from './shapes.js';
+import { orPlainName, writtenAs } from '../files/form.ts';
+import { oneOf, whole } from './shapes.ts';
 
 /** What a setting, or a group of them, is besides its value. */
 export type SettingNotes = {

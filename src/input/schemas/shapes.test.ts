@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { readShape } from './read.js';
+import { readShape } from './read.ts';
 import {
   filledList,
   filledText,
@@ -10,7 +10,7 @@ import {
   structure,
   tableOf,
   whole,
-} from './shapes.js';
+} from './shapes.ts';
 
 function problemsOf(shape: v.GenericSchema, value: unknown): readonly string[] {
   const read = readShape(shape, value);

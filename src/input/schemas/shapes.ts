@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { withLongIntegers, stringifyExactJson } from '../../base/exact-json.js';
-import { isTable, isUnknownName, type Table } from './read.js';
+import { withLongIntegers, stringifyExactJson } from '../../base/exact-json.ts';
+import { isTable, isUnknownName, type Table } from './read.ts';
 
 /** Text that is not empty. */
 export const filledText = v.pipe(v.string(), v.nonEmpty());

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
-import type { Log } from '../../base/log.js';
-import type { Checkpoint, Position } from '../../core/ports/journal.js';
-import type { FileLayer } from './files/file-layer.js';
-import { readWhole, STEP_BYTES, withFile, writeWhole } from './files/files.js';
-import { checkpointName, parseCheckpointName } from './layout.js';
-import { requireReadableCheckpoint } from '../checkpoint-size.js';
+import type { Log } from '../../base/log.ts';
+import type { Checkpoint, Position } from '../../core/ports/journal.ts';
+import type { FileLayer } from './files/file-layer.ts';
+import { readWhole, STEP_BYTES, withFile, writeWhole } from './files/files.ts';
+import { checkpointName, parseCheckpointName } from './layout.ts';
+import { requireReadableCheckpoint } from '../checkpoint-size.ts';
 
 /**
  * A checkpoint file, little endian: 8 bytes `PMQCHKPT`, position (8), bytes of data (8), the data, CRC-32 of all before (4).

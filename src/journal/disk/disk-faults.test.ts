@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FailingFiles } from '../../../test/support/core/failing-files.js';
-import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.js';
-import type { OpenStore } from '../../../test/support/core/disk-store.js';
-import { EntryWriter } from '../../core/records/entry-writer.js';
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import { nodeFiles } from './files/node-files.js';
+import { FailingFiles } from '../../../test/support/core/failing-files.ts';
+import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.ts';
+import type { OpenStore } from '../../../test/support/core/disk-store.ts';
+import { EntryWriter } from '../../core/records/entry-writer.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.ts';
+import { nodeFiles } from './files/node-files.ts';
 
 let files: FailingFiles;
 let log: RecordingLog;

@@ -1,5 +1,5 @@
-import { crc32 } from '../../base/crc/crc32.js';
-import { ENTRY_HEADER_BYTES, type Position } from '../../core/ports/journal.js';
+import { crc32 } from '../../base/crc/crc32.ts';
+import { ENTRY_HEADER_BYTES, type Position } from '../../core/ports/journal.ts';
 
 /**
  * The header in front of every entry, little endian:

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import { BrokerError } from '../../core/errors.js';
-import { newestFeatureFormat, STORE_FEATURES } from '../../core/ports/store-features.js';
-import type { FileLayer } from './files/file-layer.js';
-import { readWhole, writeWhole } from './files/files.js';
-import { FORMAT_FILE } from './layout.js';
+import { BrokerError } from '../../core/errors.ts';
+import { newestFeatureFormat, STORE_FEATURES } from '../../core/ports/store-features.ts';
+import type { FileLayer } from './files/file-layer.ts';
+import { readWhole, writeWhole } from './files/files.ts';
+import { FORMAT_FILE } from './layout.ts';
 
 /** The format of a store that uses none of `STORE_FEATURES`. */
 export const FORMAT = 1;

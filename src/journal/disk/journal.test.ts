@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FailingFiles } from '../../../test/support/core/failing-files.js';
-import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.js';
-import type { OpenStore } from '../../../test/support/core/disk-store.js';
-import { nodeFiles } from './files/node-files.js';
+import { FailingFiles } from '../../../test/support/core/failing-files.ts';
+import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.ts';
+import type { OpenStore } from '../../../test/support/core/disk-store.ts';
+import { nodeFiles } from './files/node-files.ts';
 
 let files: FailingFiles;
 let store: TestStore;
@@ -263,7 +263,7 @@ describe('a killed process', () => {
     for (let round = 0; round < 3; round++) {
       const child = spawn(
         process.execPath,
-        ['--import', 'tsx', '--input-type=module', '-e', script, store.directory, String(confirmed + 1)],
+        ['--input-type=module', '-e', script, store.directory, String(confirmed + 1)],
         { stdio: ['ignore', 'pipe', 'inherit'] },
       );
       let output = '';

@@ -1,6 +1,6 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   checkEntry,
   type Checkpoint,
@@ -9,22 +9,22 @@ import {
   type JournalSpace,
   type JournalStats,
   type Position,
-} from '../../core/ports/journal.js';
-import { Arenas } from '../recent/arenas.js';
-import { Checkpoints } from './checkpoints.js';
-import type { DirectoryLock, FileLayer } from './files/file-layer.js';
-import { raiseFormat } from './format.js';
-import { Reader } from './read/reader.js';
-import { ReadDemand } from '../recent/read-demand.js';
-import { RecentBytes } from '../recent/recent-bytes.js';
-import { damageError, scanLog, settleLog } from './recovery/recovery.js';
-import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-reserve.js';
-import { isFull, keepReserve } from './write/reserve.js';
-import type { FoundSegment } from './recovery/scan.js';
-import { SegmentStore, type Segment } from './segments.js';
-import { SpaceWatch } from './write/space.js';
-import { VerifiedReads } from './read/verified-reads.js';
-import { Writer } from './write/writer.js';
+} from '../../core/ports/journal.ts';
+import { Arenas } from '../recent/arenas.ts';
+import { Checkpoints } from './checkpoints.ts';
+import type { DirectoryLock, FileLayer } from './files/file-layer.ts';
+import { raiseFormat } from './format.ts';
+import { Reader } from './read/reader.ts';
+import { ReadDemand } from '../recent/read-demand.ts';
+import { RecentBytes } from '../recent/recent-bytes.ts';
+import { damageError, scanLog, settleLog } from './recovery/recovery.ts';
+import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-reserve.ts';
+import { isFull, keepReserve } from './write/reserve.ts';
+import type { FoundSegment } from './recovery/scan.ts';
+import { SegmentStore, type Segment } from './segments.ts';
+import { SpaceWatch } from './write/space.ts';
+import { VerifiedReads } from './read/verified-reads.ts';
+import { Writer } from './write/writer.ts';
 
 /** Sends are refused while more than this many bytes wait to be written. */
 const PENDING_BYTES_MAX = 256 << 20;

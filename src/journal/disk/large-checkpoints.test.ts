@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { RecordingLog } from '../../../test/support/core/disk-store.js';
-import { SimulatedDisk } from '../../../test/support/simulated/disk.js';
-import { Checkpoints } from './checkpoints.js';
-import { nodeFiles } from './files/node-files.js';
+import { RecordingLog } from '../../../test/support/core/disk-store.ts';
+import { SimulatedDisk } from '../../../test/support/simulated/disk.ts';
+import { Checkpoints } from './checkpoints.ts';
+import { nodeFiles } from './files/node-files.ts';
 
 describe('the checkpoint of very deep queues', () => {
   it('can be read into a buffer of 2 GiB', async () => {

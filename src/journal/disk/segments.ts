@@ -1,9 +1,9 @@
 import { join } from 'node:path';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import type { Done, FileLayer, StoreFile } from './files/file-layer.js';
-import { parseSpareName, segmentName, spareName } from './layout.js';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import type { Done, FileLayer, StoreFile } from './files/file-layer.ts';
+import { parseSpareName, segmentName, spareName } from './layout.ts';
 
 /** How many segment files are kept open for reading. */
 const READERS_MAX = 128;

@@ -1,7 +1,7 @@
-import type { Position } from '../../core/ports/journal.js';
-import type { RecentBytes } from '../recent/recent-bytes.js';
-import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
-import type { ExtentIndex } from './extent-index.js';
+import type { Position } from '../../core/ports/journal.ts';
+import type { RecentBytes } from '../recent/recent-bytes.ts';
+import { GROUP_HEADER_BYTES, GroupKind } from './group.ts';
+import type { ExtentIndex } from './extent-index.ts';
 
 /**
  * The entries that are published as one stream message. Their bytes stay in `RecentBytes` at least until they are

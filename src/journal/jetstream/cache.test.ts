@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import type { Journal, Position } from '../../core/ports/journal.js';
-import { EntryWriter } from '../../core/records/entry-writer.js';
-import { JournalCache, SWEEP_MS } from './cache.js';
-import { openJetStreamJournal } from './index.js';
-import { journalNames } from './names.js';
-import { IDLE_SWEEPS } from './reader.js';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { Journal, Position } from '../../core/ports/journal.ts';
+import { EntryWriter } from '../../core/records/entry-writer.ts';
+import { JournalCache, SWEEP_MS } from './cache.ts';
+import { openJetStreamJournal } from './index.ts';
+import { journalNames } from './names.ts';
+import { IDLE_SWEEPS } from './reader.ts';
 
 const MIB = 1 << 20;
 const ENTRY_BYTES = 4_000;

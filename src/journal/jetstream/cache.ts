@@ -1,5 +1,5 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import { ARENA_BYTES, Arenas } from '../recent/arenas.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { ARENA_BYTES, Arenas } from '../recent/arenas.ts';
 
 export const CACHE_BYTES_MAX = 64 << 20;
 /** A reader that reads at least this often keeps its unread entries in memory. */

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { finish, turn } from '../../../test/support/harness/finish.js';
-import { randomFrom, type Random } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { Checkpoints } from './checkpoints.js';
-import { journalNames } from './names.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { finish, turn } from '../../../test/support/harness/finish.ts';
+import { randomFrom, type Random } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { Checkpoints } from './checkpoints.ts';
+import { journalNames } from './names.ts';
 
 const names = journalNames('sim', 0);
 const START = { seq: 1, epoch: 0, end: 0 };

@@ -1,18 +1,18 @@
 import { crc32 } from 'node:zlib';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import { NewerLeaderError } from './newer-leader-error.js';
-import type { ReadState } from './log-reader.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import { readRange } from './range.js';
-import { PublishError, type FencedStream, type StoredMessage } from './stream.js';
-import { lastOnAnyReplica } from './survey.js';
-import { byVote } from './vote.js';
-import { nextTurn } from '../../base/turn.js';
-import { requireReadableCheckpoint } from '../checkpoint-size.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import { NewerLeaderError } from './newer-leader-error.ts';
+import type { ReadState } from './log-reader.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import { readRange } from './range.ts';
+import { PublishError, type FencedStream, type StoredMessage } from './stream.ts';
+import { lastOnAnyReplica } from './survey.ts';
+import { byVote } from './vote.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { requireReadableCheckpoint } from '../checkpoint-size.ts';
 
 /** Two checkpoints are kept: the newest, and one to fall back to if the newest is damaged. */
 const KEPT = 2;

@@ -1,11 +1,11 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import type { Batch } from './batch.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import type { FencedStream } from './stream.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import type { Batch } from './batch.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import type { FencedStream } from './stream.ts';
 
 export interface CommitterParts {
   readonly stream: FencedStream;

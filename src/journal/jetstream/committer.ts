@@ -1,14 +1,14 @@
-import { DurationHistogram } from '../../base/duration-histogram.js';
-import { CongestionWindow } from '../../base/congestion-window.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import type { Batch } from './batch.js';
-import type { CommitterParts } from './committer-parts.js';
-import { readGroup, stampGroup } from './group.js';
-import { IN_FLIGHT_MAX } from './log-reader.js';
-import { renewFencingRecord } from './fencing-records.js';
-import { PublishError, type StoredMessage } from './stream.js';
-import { byVote } from './vote.js';
+import { DurationHistogram } from '../../base/duration-histogram.ts';
+import { CongestionWindow } from '../../base/congestion-window.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import type { Batch } from './batch.ts';
+import type { CommitterParts } from './committer-parts.ts';
+import { readGroup, stampGroup } from './group.ts';
+import { IN_FLIGHT_MAX } from './log-reader.ts';
+import { renewFencingRecord } from './fencing-records.ts';
+import { PublishError, type StoredMessage } from './stream.ts';
+import { byVote } from './vote.ts';
 
 /** Pause before a request that got no answer is repeated. */
 const RETRY_MS = 100;

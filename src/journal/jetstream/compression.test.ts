@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { SystemClock } from '../../base/clock.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { withCompression } from './compression.js';
-import { PublishError, type FencedStream } from './stream.js';
+import { SystemClock } from '../../base/clock.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { withCompression } from './compression.ts';
+import { PublishError, type FencedStream } from './stream.ts';
 
 const text = (bytes: number): Buffer => Buffer.alloc(bytes, 'an order and its items ');
 const noise = (bytes: number): Buffer => createHash('shake256', { outputLength: bytes }).digest();

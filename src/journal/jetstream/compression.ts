@@ -1,6 +1,6 @@
 import { promisify } from 'node:util';
 import { brotliCompress, brotliDecompress, constants } from 'node:zlib';
-import { decorated, type Expected, type FencedStream, type StoredMessage } from './stream.js';
+import { decorated, type Expected, type FencedStream, type StoredMessage } from './stream.ts';
 
 /**
  * A compressed message is the magic `PMZ1`, the uncompressed size (4 bytes, little endian) and Brotli data (RFC 7932).

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/harness/finish.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { readContents, type Asked } from './contents.js';
-import { encodeFencingRecord } from './fencing-records.js';
-import { journalNames } from './names.js';
+import { finish } from '../../../test/support/harness/finish.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { readContents, type Asked } from './contents.ts';
+import { encodeFencingRecord } from './fencing-records.ts';
+import { journalNames } from './names.ts';
 
 const names = journalNames('sim', 0);
 

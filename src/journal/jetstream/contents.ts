@@ -1,13 +1,13 @@
 // Examines and repairs a partition's two streams from outside, while no journal is open on them. See docs/adr/0072.
-import type { Clock } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Head } from './checkpoints.js';
-import { GroupKind, readGroup } from './group.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import { readRange } from './range.js';
-import type { FencedStream, StoredMessage } from './stream.js';
-import { firstFrom, lastOnAnyReplica } from './survey.js';
+import type { Clock } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Head } from './checkpoints.ts';
+import { GroupKind, readGroup } from './group.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import { readRange } from './range.ts';
+import type { FencedStream, StoredMessage } from './stream.ts';
+import { firstFrom, lastOnAnyReplica } from './survey.ts';
 
 interface JournalStreams {
   readonly stream: FencedStream;

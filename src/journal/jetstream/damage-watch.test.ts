@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { turn } from '../../../test/support/harness/finish.js';
-import { ManualClock } from '../../base/clock.js';
-import { DamageWatch } from './damage-watch.js';
+import { turn } from '../../../test/support/harness/finish.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { DamageWatch } from './damage-watch.ts';
 
 /** Three replicas that answer in turn. `lacking` lists the servers without message 7. */
 function rig(lacking: readonly string[]) {

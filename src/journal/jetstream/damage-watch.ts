@@ -1,5 +1,5 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
 
 /** The pause before each check. A replica that was only behind has caught up by then. */
 const CHECK_MS = 10_000;

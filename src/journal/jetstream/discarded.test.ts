@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import { openJetStreamJournal } from './index.js';
-import { journalNames } from './names.js';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.ts';
+import { openJetStreamJournal } from './index.ts';
+import { journalNames } from './names.ts';
 
 const EXTENT_BYTES = 4096;
 

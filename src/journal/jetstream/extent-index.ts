@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.js';
-import type { Position } from '../../core/ports/journal.js';
+import { ByteReader, ByteWriter } from '../../base/bytes.ts';
+import type { Position } from '../../core/ports/journal.ts';
 
 /** The range of log positions that one stream message holds, or a run of messages. */
 export interface Place {

@@ -1,18 +1,18 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/harness/finish.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.js';
+import { finish } from '../../../test/support/harness/finish.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup } from './group.ts';
 import {
   encodeFencingRecord,
   renewFencingRecord,
   writeFencingRecord,
   type FencingOptions,
-} from './fencing-records.js';
-import { journalNames } from './names.js';
-import type { Expected, StoredMessage } from './stream.js';
+} from './fencing-records.ts';
+import { journalNames } from './names.ts';
+import type { Expected, StoredMessage } from './stream.ts';
 
 const EXTENT_BYTES = 4096;
 const names = journalNames('x', 0);

@@ -1,15 +1,15 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup, type GroupHeader } from './group.js';
-import { NewerLeaderError } from './newer-leader-error.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import type { FencingRecord } from './replay.js';
-import { PublishError, type Expected, type FencedStream } from './stream.js';
-import { firstFrom } from './survey.js';
-import { byVote } from './vote.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, stampGroup, type GroupHeader } from './group.ts';
+import { NewerLeaderError } from './newer-leader-error.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import type { FencingRecord } from './replay.ts';
+import { PublishError, type Expected, type FencedStream } from './stream.ts';
+import { firstFrom } from './survey.ts';
+import { byVote } from './vote.ts';
 
 const DEFAULT_EXTENT_BYTES = 32 << 20;
 /** Attempts to write a fencing record while other nodes write theirs or NATS does not answer. */

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
-import { finish, turn } from '../../../test/support/harness/finish.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { openJetStreamJournal, type JetStreamJournalOptions } from './index.js';
-import { journalNames } from './names.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.ts';
+import { finish, turn } from '../../../test/support/harness/finish.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { openJetStreamJournal, type JetStreamJournalOptions } from './index.ts';
+import { journalNames } from './names.ts';
 
 const names = journalNames('sim', 0);
 const EXTENT_BYTES = 4096;

@@ -1,5 +1,5 @@
 import { crc32 } from 'node:zlib';
-import type { Position } from '../../core/ports/journal.js';
+import type { Position } from '../../core/ports/journal.ts';
 
 /**
  * A group is one message of the journal's stream. It has a 48-byte header (little endian), then whole entries that follow each other, or a part of

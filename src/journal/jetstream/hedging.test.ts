@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { finish, turn } from '../../../test/support/harness/finish.js';
-import { ManualClock } from '../../base/clock.js';
-import { avoidingSilentReplicas, hedged } from './hedging.js';
-import type { StoredMessage } from './stream.js';
+import { finish, turn } from '../../../test/support/harness/finish.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { avoidingSilentReplicas, hedged } from './hedging.ts';
+import type { StoredMessage } from './stream.ts';
 
 const MESSAGE: StoredMessage = { seq: 1, subject: 's', payload: Buffer.alloc(1) };
 const silence = (): Promise<never> => new Promise(() => undefined);

@@ -1,7 +1,7 @@
 // NATS drops a request without a word while a stream elects its leader, and when it routes the request to a silent server.
-import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import type { StoredMessage } from './stream.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { StoredMessage } from './stream.ts';
 
 const HEDGE_MS = 200;
 /** After a direct get was lost, reads go to the stream's leader for this long. */

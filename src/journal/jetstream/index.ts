@@ -1,20 +1,20 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { deferred } from '../../base/deferred.js';
-import type { Journal } from '../../core/ports/journal.js';
-import { JournalCache } from './cache.js';
-import { readGroup } from './group.js';
-import { JetStreamJournal, type JetStreamJournalParts } from './journal.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import { closedWhileFollowing, writeFencingRecord } from './fencing-records.js';
-import type { SharedStorage } from './stream-space.js';
-import type { FencedStream } from './stream.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Journal } from '../../core/ports/journal.ts';
+import { JournalCache } from './cache.ts';
+import { readGroup } from './group.ts';
+import { JetStreamJournal, type JetStreamJournalParts } from './journal.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import { closedWhileFollowing, writeFencingRecord } from './fencing-records.ts';
+import type { SharedStorage } from './stream-space.ts';
+import type { FencedStream } from './stream.ts';
 
-export { CACHE_BYTES_MAX, JournalCache } from './cache.js';
-export { journalNames, partitionCount } from './names.js';
-export { serverStateIn } from './stream-leader.js';
-export { isStreamMissing, natsStreamNames, openNatsStream } from './nats-stream.js';
+export { CACHE_BYTES_MAX, JournalCache } from './cache.ts';
+export { journalNames, partitionCount } from './names.ts';
+export { serverStateIn } from './stream-leader.ts';
+export { isStreamMissing, natsStreamNames, openNatsStream } from './nats-stream.ts';
 
 const FIRST_RECORD_POLL_MS = 100;
 /** After this many polls, a follower suspects that the fencing record exists and is not shown. */

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
 import type {
   Checkpoint,
   Journal,
@@ -8,24 +8,24 @@ import type {
   JournalSpace,
   JournalStats,
   Position,
-} from '../../core/ports/journal.js';
-import { checkEntry } from '../../core/ports/journal.js';
-import { RecentBytes } from '../recent/recent-bytes.js';
-import type { JournalCache } from './cache.js';
-import { Checkpoints, type LoadedCheckpoint } from './checkpoints.js';
-import { Committer } from './committer.js';
-import { ExtentIndex } from './extent-index.js';
-import { GROUP_HEADER_BYTES } from './group.js';
-import { LogReader, visitEntries, type ReadState } from './log-reader.js';
-import { NewerLeaderError } from './newer-leader-error.js';
-import type { JournalIdentity } from './identity.js';
-import type { JournalNames } from './names.js';
-import { keepLeaderPlaced } from './placement.js';
-import { Reader, readPlace } from './reader.js';
-import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.js';
-import { StreamSpace, type SharedStorage } from './stream-space.js';
-import type { FencedStream } from './stream.js';
-import { Writer } from './writer.js';
+} from '../../core/ports/journal.ts';
+import { checkEntry } from '../../core/ports/journal.ts';
+import { RecentBytes } from '../recent/recent-bytes.ts';
+import type { JournalCache } from './cache.ts';
+import { Checkpoints, type LoadedCheckpoint } from './checkpoints.ts';
+import { Committer } from './committer.ts';
+import { ExtentIndex } from './extent-index.ts';
+import { GROUP_HEADER_BYTES } from './group.ts';
+import { LogReader, visitEntries, type ReadState } from './log-reader.ts';
+import { NewerLeaderError } from './newer-leader-error.ts';
+import type { JournalIdentity } from './identity.ts';
+import type { JournalNames } from './names.ts';
+import { keepLeaderPlaced } from './placement.ts';
+import { Reader, readPlace } from './reader.ts';
+import { fellBehind, Replay, type FencingRecord, type ReplayParts } from './replay.ts';
+import { StreamSpace, type SharedStorage } from './stream-space.ts';
+import type { FencedStream } from './stream.ts';
+import { Writer } from './writer.ts';
 
 /** Senders are refused while more than this many bytes are appended but not committed. */
 const PENDING_BYTES_MAX = 64 << 20;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { encodeFencingRecord } from './fencing-records.js';
-import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
-import { LogReader } from './log-reader.js';
-import { journalNames } from './names.js';
-import type { StoredMessage } from './stream.js';
+import { encodeFencingRecord } from './fencing-records.ts';
+import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.ts';
+import { LogReader } from './log-reader.ts';
+import { journalNames } from './names.ts';
+import type { StoredMessage } from './stream.ts';
 
 const EXTENT_BYTES = 1 << 20;
 const names = journalNames('x', 0);

@@ -1,8 +1,8 @@
-import { BrokerError } from '../../core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import type { Position } from '../../core/ports/journal.js';
-import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, type GroupHeader } from './group.js';
-import type { StoredMessage } from './stream.js';
+import { BrokerError } from '../../core/errors.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import { ANYWHERE, GROUP_HEADER_BYTES, GroupKind, readGroup, type GroupHeader } from './group.ts';
+import type { StoredMessage } from './stream.ts';
 
 /**
  * The most messages that a writer has in flight. At most this many can be stored and then voided by its next fencing

@@ -1,12 +1,12 @@
 // Direct gets, which NATS passes to a random replica of a stream.
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type NatsConnection, type RequestOptions } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { supports } from './compat/index.js';
-import type { ReplicaProbes } from './damage-watch.js';
-import { unlessOverdue } from './hedging.js';
-import type { Query, StoredMessage } from './stream.js';
+import type { Clock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { supports } from './compat/index.ts';
+import type { ReplicaProbes } from './damage-watch.ts';
+import { unlessOverdue } from './hedging.ts';
+import type { Query, StoredMessage } from './stream.ts';
 
 const TIMEOUT_MS = 4_000;
 const NOT_FOUND = 404;

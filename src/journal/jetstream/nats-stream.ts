@@ -14,14 +14,14 @@ import {
   type StreamInfo,
 } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { realTime, type Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { supports, withWorkarounds, type ServerStream } from './compat/index.js';
-import { withCompression } from './compression.js';
-import { DamageWatch, type ProblemList } from './damage-watch.js';
-import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.js';
-import { directGet, replicaProbes } from './nats-replicas.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { supports, withWorkarounds, type ServerStream } from './compat/index.ts';
+import { withCompression } from './compression.ts';
+import { DamageWatch, type ProblemList } from './damage-watch.ts';
+import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.ts';
+import { directGet, replicaProbes } from './nats-replicas.ts';
 import {
   PublishError,
   type Expected,
@@ -29,8 +29,8 @@ import {
   type Placed,
   type Query,
   type StoredMessage,
-} from './stream.js';
-import { StreamLeader } from './stream-leader.js';
+} from './stream.ts';
+import { StreamLeader } from './stream-leader.ts';
 
 const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's error codes for a stream, an account or a server that is out of space. */

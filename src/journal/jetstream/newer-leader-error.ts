@@ -1,4 +1,4 @@
-import { BrokerError } from '../../core/errors.js';
+import { BrokerError } from '../../core/errors.ts';
 
 /** Another node acquired the leadership before this node could use it. This node must acquire it again. */
 export class NewerLeaderError extends BrokerError {

@@ -1,5 +1,5 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import type { FencedStream } from './stream.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import type { FencedStream } from './stream.ts';
 
 /** Publishes wait during a move. An earlier one would lengthen the pause of a take-over, whose claims and waiting calls must be stored. */
 const FIRST_MS = 1_500;

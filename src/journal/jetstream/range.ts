@@ -1,8 +1,8 @@
-import type { Clock } from '../../base/clock.js';
-import { CongestionWindow } from '../../base/congestion-window.js';
-import { BrokerError } from '../../core/errors.js';
-import type { FencedStream, StoredMessage } from './stream.js';
-import { firstFrom } from './survey.js';
+import type { Clock } from '../../base/clock.ts';
+import { CongestionWindow } from '../../base/congestion-window.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { FencedStream, StoredMessage } from './stream.ts';
+import { firstFrom } from './survey.ts';
 
 /** The most messages that are requested ahead. */
 const READS_IN_FLIGHT = 32;

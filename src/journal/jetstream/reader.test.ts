@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sampleBy } from '../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import type { RecentBytes } from '../recent/recent-bytes.js';
-import { JournalCache } from './cache.js';
-import { ExtentIndex } from './extent-index.js';
-import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
-import { Reader, readPlace } from './reader.js';
-import type { FencedStream, StoredMessage } from './stream.js';
+import { sampleBy } from '../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { RecentBytes } from '../recent/recent-bytes.ts';
+import { JournalCache } from './cache.ts';
+import { ExtentIndex } from './extent-index.ts';
+import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.ts';
+import { Reader, readPlace } from './reader.ts';
+import type { FencedStream, StoredMessage } from './stream.ts';
 
 const EXTENT_BYTES = 4096;
 const NOTHING_RECENT = { bytes: 0, view: () => undefined, bytesFrom: () => 0 } as unknown as RecentBytes;

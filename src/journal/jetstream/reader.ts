@@ -1,15 +1,15 @@
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import type { RecentBytes } from '../recent/recent-bytes.js';
-import type { CacheShare, JournalCache } from './cache.js';
-import type { ExtentIndex, Place } from './extent-index.js';
-import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.js';
-import { readMessage, type ReadParts } from './range.js';
-import type { StoredMessage } from './stream.js';
-import { firstFrom } from './survey.js';
-import { byVote } from './vote.js';
-import { guessSeq, RunSearch } from './run-search.js';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import type { RecentBytes } from '../recent/recent-bytes.ts';
+import type { CacheShare, JournalCache } from './cache.ts';
+import type { ExtentIndex, Place } from './extent-index.ts';
+import { GROUP_HEADER_BYTES, readGroup, type GroupHeader } from './group.ts';
+import { readMessage, type ReadParts } from './range.ts';
+import type { StoredMessage } from './stream.ts';
+import { firstFrom } from './survey.ts';
+import { byVote } from './vote.ts';
+import { guessSeq, RunSearch } from './run-search.ts';
 
 /** A journal that is neither written nor read during this many sweeps is at rest. */
 export const IDLE_SWEEPS = 10;

@@ -1,15 +1,15 @@
 import { describe, expect, it, vi } from 'vitest';
-import { finish, turn } from '../../../test/support/harness/finish.js';
-import { sampleBy } from '../../../test/support/simulated/stream.js';
-import { ProcessClock, SimulatedTime } from '../../../test/support/simulated/time.js';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.js';
-import { LogReader } from './log-reader.js';
-import { encodeFencingRecord } from './fencing-records.js';
-import { Replay, type FencingRecord } from './replay.js';
-import type { FencedStream } from './stream.js';
+import { finish, turn } from '../../../test/support/harness/finish.ts';
+import { sampleBy } from '../../../test/support/simulated/stream.ts';
+import { ProcessClock, SimulatedTime } from '../../../test/support/simulated/time.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.ts';
+import { LogReader } from './log-reader.ts';
+import { encodeFencingRecord } from './fencing-records.ts';
+import { Replay, type FencingRecord } from './replay.ts';
+import type { FencedStream } from './stream.ts';
 
 const extentBytes = 4096;
 const fencingRecord = (before: number, prev?: number): Buffer =>

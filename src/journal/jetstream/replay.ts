@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Position } from '../../core/ports/journal.js';
-import { GroupKind, readGroup } from './group.js';
-import type { LogReader } from './log-reader.js';
-import { readRange, readAvailable } from './range.js';
-import type { FencedStream, StoredMessage } from './stream.js';
-import { byVote, isOutvoted } from './vote.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Position } from '../../core/ports/journal.ts';
+import { GroupKind, readGroup } from './group.ts';
+import type { LogReader } from './log-reader.ts';
+import { readRange, readAvailable } from './range.ts';
+import type { FencedStream, StoredMessage } from './stream.ts';
+import { byVote, isOutvoted } from './vote.ts';
 
 /** How often a follower polls the stream for new messages. */
 const FOLLOW_MS = 100;

@@ -1,11 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.js';
-import { openJetStreamJournal } from './index.js';
-import { journalNames } from './names.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { SimulatedConnection, SimulatedStream } from '../../../test/support/simulated/stream.ts';
+import { openJetStreamJournal } from './index.ts';
+import { journalNames } from './names.ts';
 
 const MIN_FREE_BYTES = 1000;
 const GIVE_UP_MS = 500;

@@ -1,6 +1,6 @@
-import type { Position } from '../../core/ports/journal.js';
-import type { Place } from './extent-index.js';
-import { firstIndexWhere } from '../../base/binary-search.js';
+import type { Position } from '../../core/ports/journal.ts';
+import type { Place } from './extent-index.ts';
+import { firstIndexWhere } from '../../base/binary-search.ts';
 
 /** The messages whose places are remembered, over all runs. */
 const KNOWN_MAX = 32_768;

@@ -1,10 +1,10 @@
 import { PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
 import { describe, expect, it, vi } from 'vitest';
-import { passTime } from '../../../test/support/harness/finish.js';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { keepLeaderPlaced } from './placement.js';
-import { StreamLeader } from './stream-leader.js';
+import { passTime } from '../../../test/support/harness/finish.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { keepLeaderPlaced } from './placement.ts';
+import { StreamLeader } from './stream-leader.ts';
 
 /** A stream on the servers `own`, `other` and `third`, seen through `own`. */
 function rig(version = '2.12.0') {

@@ -1,12 +1,12 @@
 // Moves the NATS leader of a replicated stream, and notices when it has moved. See docs/adr/0091.
 import type { StreamInfo } from '@nats-io/jetstream';
 import { PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
-import type { Clock } from '../../base/clock.js';
-import { deferred, type Deferred } from '../../base/deferred.js';
-import { realSleep, within } from '../../base/within.js';
-import { supports } from './compat/index.js';
-import { isCaughtUp } from './nats-replicas.js';
-import { PublishError, type Placed } from './stream.js';
+import type { Clock } from '../../base/clock.ts';
+import { deferred, type Deferred } from '../../base/deferred.ts';
+import { realSleep, within } from '../../base/within.ts';
+import { supports } from './compat/index.ts';
+import { isCaughtUp } from './nats-replicas.ts';
+import { PublishError, type Placed } from './stream.ts';
 
 const TIMEOUT_MS = 1_000;
 /** How long a publish is unanswered before the stream's leader is checked. */

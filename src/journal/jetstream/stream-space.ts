@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import { MOVE_FLOOR_SHARE } from '../../core/ports/journal.js';
-import type { FencedStream } from './stream.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { MOVE_FLOOR_SHARE } from '../../core/ports/journal.ts';
+import type { FencedStream } from './stream.ts';
 
 const POLL_MS = 5_000;
 /** A stream that shares its storage and has no limit of its own is asked only at every so many polls whether it has been given one. */

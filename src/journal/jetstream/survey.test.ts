@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import type { FencedStream, Query } from './stream.js';
-import { firstFrom } from './survey.js';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import type { FencedStream, Query } from './stream.ts';
+import { firstFrom } from './survey.ts';
 
 /** The sequences that a replica holds. */
 type Replica = readonly number[] | 'silent';

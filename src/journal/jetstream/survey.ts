@@ -1,8 +1,8 @@
 // A replica with a damaged file answers as if the lost messages had been removed. So before a reader concludes that a
 // message does not exist, it asks the other replicas (docs/adr/0024).
-import { BrokerError } from '../../core/errors.js';
-import type { FencedStream, Query, StoredMessage } from './stream.js';
-import { roundSize } from './vote.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { FencedStream, Query, StoredMessage } from './stream.ts';
+import { roundSize } from './vote.ts';
 
 /**
  * A survey ends when the answered requests outnumber the unanswered ones by this many. The chance that one replica of

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { finish } from '../../../test/support/harness/finish.js';
-import { randomFrom } from '../../../test/support/harness/random.js';
-import { ManualClock } from '../../base/clock.js';
-import type { StoredMessage } from './stream.js';
-import { byVote } from './vote.js';
+import { finish } from '../../../test/support/harness/finish.ts';
+import { randomFrom } from '../../../test/support/harness/random.ts';
+import { ManualClock } from '../../base/clock.ts';
+import type { StoredMessage } from './stream.ts';
+import { byVote } from './vote.ts';
 
 const message = (text: string, bytes = 0): StoredMessage => ({
   seq: 7,

@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import type { FencedStream, StoredMessage } from './stream.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { FencedStream, StoredMessage } from './stream.ts';
 
 /**
  * This many identical answers decide the vote. The chance that one wrong replica of three gives them all is 1 in 6,561.

@@ -1,13 +1,13 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.js';
-import type { JournalListener, Position } from '../../core/ports/journal.js';
-import type { Arenas } from '../recent/arenas.js';
-import type { RecentBytes } from '../recent/recent-bytes.js';
-import { Batch } from './batch.js';
-import type { Committer } from './committer.js';
-import { GROUP_HEADER_BYTES, GroupKind } from './group.js';
-import { assertPositionRises } from '../../core/ports/invariants.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
+import { ENTRY_HEADER_BYTES } from '../../core/ports/journal.ts';
+import type { JournalListener, Position } from '../../core/ports/journal.ts';
+import type { Arenas } from '../recent/arenas.ts';
+import type { RecentBytes } from '../recent/recent-bytes.ts';
+import { Batch } from './batch.ts';
+import type { Committer } from './committer.ts';
+import { GROUP_HEADER_BYTES, GroupKind } from './group.ts';
+import { assertPositionRises } from '../../core/ports/invariants.ts';
 
 /** The most entry bytes in one message, unless the server's `max_payload` is lower. */
 const BATCH_BYTES_MAX = 512 * 1024;

@@ -1,4 +1,4 @@
-import { ENTRY_HEADER_BYTES, type Checkpoint, type Position } from '../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Checkpoint, type Position } from '../../core/ports/journal.ts';
 
 export interface MemoryEntry {
   readonly position: Position;

@@ -1,3 +1,3 @@
-export { createMemoryJournal, MemoryJournal } from './memory-journal.js';
-export type { MemoryFaults, MemoryJournalOptions } from './memory-journal.js';
-export type { MemoryEntry, MemoryImage } from './entry-table.js';
+export { createMemoryJournal, MemoryJournal } from './memory-journal.ts';
+export type { MemoryFaults, MemoryJournalOptions } from './memory-journal.ts';
+export type { MemoryEntry, MemoryImage } from './entry-table.ts';

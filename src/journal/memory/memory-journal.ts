@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   checkEntry,
   ENTRY_HEADER_BYTES,
@@ -9,9 +9,9 @@ import {
   type JournalSpace,
   type JournalStats,
   type Position,
-} from '../../core/ports/journal.js';
-import { emptyImage, EntryTable, type MemoryEntry, type MemoryImage } from './entry-table.js';
-import { assertPositionRises } from '../../core/ports/invariants.js';
+} from '../../core/ports/journal.ts';
+import { emptyImage, EntryTable, type MemoryEntry, type MemoryImage } from './entry-table.ts';
+import { assertPositionRises } from '../../core/ports/invariants.ts';
 
 const DEFAULT_EXTENT_BYTES = 1 << 20;
 

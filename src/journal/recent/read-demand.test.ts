@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { CAUGHT_UP_BYTES, LAG_REMEMBERED_BYTES, ReadDemand } from './read-demand.js';
+import { CAUGHT_UP_BYTES, LAG_REMEMBERED_BYTES, ReadDemand } from './read-demand.ts';
 
 const MIB = 1 << 20;
 

@@ -1,4 +1,4 @@
-import type { Position } from '../../core/ports/journal.js';
+import type { Position } from '../../core/ports/journal.ts';
 
 /** What stays in memory while all readers keep up. */
 export const CAUGHT_UP_BYTES = 4 << 20;

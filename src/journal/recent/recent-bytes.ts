@@ -1,7 +1,7 @@
-import type { Position } from '../../core/ports/journal.js';
-import { isWorthCopying, type Arenas, type ArenaUse } from './arenas.js';
-import type { ReadDemand } from './read-demand.js';
-import { copyOf, isCopied } from './views.js';
+import type { Position } from '../../core/ports/journal.ts';
+import { isWorthCopying, type Arenas, type ArenaUse } from './arenas.ts';
+import type { ReadDemand } from './read-demand.ts';
+import { copyOf, isCopied } from './views.ts';
 
 /**
  * Entries that are adjacent both in the log and in memory. A run is one buffer in a write, and one object for the

@@ -1,15 +1,15 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { NO_SOURCES } from '../../../test/support/broker/overview.js';
-import { ManualClock } from '../../base/clock.js';
-import { SystemIds } from '../../base/ids.js';
-import { silentLog } from '../../base/log.js';
-import { NO_IDENTITY } from '../../connectors/kit/access/identity.js';
-import { OpenGate } from '../../core/access/gatekeeper.js';
-import type { Alias, Broker } from '../../core/broker-api.js';
-import { channelName, type ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Change } from '../../core/registry/types.js';
-import { buildAdmin } from './admin.js';
+import { NO_SOURCES } from '../../../test/support/broker/overview.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { SystemIds } from '../../base/ids.ts';
+import { silentLog } from '../../base/log.ts';
+import { NO_IDENTITY } from '../../connectors/kit/access/identity.ts';
+import { OpenGate } from '../../core/access/gatekeeper.ts';
+import type { Alias, Broker } from '../../core/broker-api.ts';
+import { channelName, type ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Change } from '../../core/registry/types.ts';
+import { buildAdmin } from './admin.ts';
 
 /** The few calls of the facade that the API makes. */
 function fakeBroker(): { broker: Broker; changes: Change[] } {

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import type { Routes } from './security/declared-routes.js';
+import type { Routes } from './security/declared-routes.ts';
 
 /** Written by `npm run generate -- openapi`. */
 export const OPENAPI_FILE = new URL('../../../docs/openapi.json', import.meta.url);

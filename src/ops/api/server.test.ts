@@ -2,15 +2,15 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { NO_SOURCES } from '../../../test/support/broker/overview.js';
-import { SystemClock } from '../../base/clock.js';
-import { SystemIds } from '../../base/ids.js';
-import { silentLog, type LogFields } from '../../base/log.js';
-import { NO_IDENTITY } from '../../connectors/kit/access/identity.js';
-import { OpenGate } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import { readiness, type Phase } from '../health.js';
-import { createApiServer, type ApiServer } from './server.js';
+import { NO_SOURCES } from '../../../test/support/broker/overview.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { SystemIds } from '../../base/ids.ts';
+import { silentLog, type LogFields } from '../../base/log.ts';
+import { NO_IDENTITY } from '../../connectors/kit/access/identity.ts';
+import { OpenGate } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { readiness, type Phase } from '../health.ts';
+import { createApiServer, type ApiServer } from './server.ts';
 
 interface State {
   readonly phase?: Phase;

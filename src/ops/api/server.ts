@@ -1,12 +1,12 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import { ApiListener, lazyApp } from '../../transport/api/listener.js';
-import type { Address } from '../../connectors/kit/connector.js';
-import type { AdminApi, AdminOptions } from './admin.js';
-import { ATTACH_PATH, kindOfGet } from './security/browser-guard.js';
-import { findPage, mayBePage } from './pages.js';
-import { answerProbe, type ProbeOptions } from './broker/probes.js';
-import type { OwnPorts } from '../../transport/outgoing/own-ports.js';
+import { ApiListener, lazyApp } from '../../transport/api/listener.ts';
+import type { Address } from '../../connectors/kit/connector.ts';
+import type { AdminApi, AdminOptions } from './admin.ts';
+import { ATTACH_PATH, kindOfGet } from './security/browser-guard.ts';
+import { findPage, mayBePage } from './pages.ts';
+import { answerProbe, type ProbeOptions } from './broker/probes.ts';
+import type { OwnPorts } from '../../transport/outgoing/own-ports.ts';
 
 /** Most open connections. */
 const CONNECTIONS_MAX = 1_000;
@@ -34,7 +34,7 @@ export function createApiServer(options: ApiOptions): ApiServer {
   let admin: AdminApi | undefined;
   const serveAdmin = lazyApp(
     options.log,
-    async () => (admin = await (await import('./admin.js')).buildAdmin(options)),
+    async () => (admin = await (await import('./admin.ts')).buildAdmin(options)),
   );
   // Probes and pages are answered without Fastify, so that a broker that nobody administers never loads it.
   const serve: RequestListener = (request, response) => {

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.js';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { SystemIds } from '../../base/ids.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { openBroker } from '../../core/broker.js';
-import { channelName } from '../../core/channel-name.js';
-import { MemoryJournal } from '../../journal/memory/memory-journal.js';
-import { Backups } from './backups.js';
+import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { SystemIds } from '../../base/ids.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { openBroker } from '../../core/broker.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { MemoryJournal } from '../../journal/memory/memory-journal.ts';
+import { Backups } from './backups.ts';
 
 /** Two partitions: 0 on the node that is asked, and 1 on a node whose snapshot step waits for `beforeTake`. */
 async function twoNodes(beforeTake: () => Promise<void>, ledByOther = 1) {

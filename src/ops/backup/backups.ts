@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import { BrokerError } from '../../core/errors.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
 import {
   backupNotFound,
   NodeSnapshots,
@@ -10,8 +10,8 @@ import {
   type ReadRequest,
   type SnapshotBytes,
   type SnapshotSteps,
-} from './node-snapshots.js';
-import { BACKUP, type BackupStep } from '../services.js';
+} from './node-snapshots.ts';
+import { BACKUP, type BackupStep } from '../services.ts';
 
 /**
  * How long the partitions of a cluster may hold back confirmations, for each attempt. All snapshots must be taken within that time.

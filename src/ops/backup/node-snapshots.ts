@@ -1,9 +1,9 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import { BrokerError } from '../../core/errors.js';
-import { DamagedBytes } from '../../core/ports/journal.js';
-import type { Snapshot, SnapshotHead } from '../../core/recovery/snapshot.js';
-import { BACKUP_IDLE_MS } from '../api/requests/limits.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { DamagedBytes } from '../../core/ports/journal.ts';
+import type { Snapshot, SnapshotHead } from '../../core/recovery/snapshot.ts';
+import { BACKUP_IDLE_MS } from '../api/requests/limits.ts';
 
 /** Backups that may be open at once. Each holds a copy of the state in memory. */
 const BACKUPS_MAX = 2;

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { commaListSetting, devVariable, textSetting, wholeSetting } from '../../input/schemas/settings.js';
+import { commaListSetting, devVariable, textSetting, wholeSetting } from '../../input/schemas/settings.ts';
 
 export const initScriptsSettings = v.object({
   path: devVariable(

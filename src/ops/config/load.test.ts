@@ -10,12 +10,12 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
-import { ConfigError, loadConfig, type Loaded } from './load.js';
-import { settingsOf } from './setting.js';
-import { environmentSource, flagSource } from './source.js';
-import { yamlSource } from './yaml-source.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, structure, tableOf } from '../../input/schemas/shapes.ts';
+import { ConfigError, loadConfig, type Loaded } from './load.ts';
+import { settingsOf } from './setting.ts';
+import { environmentSource, flagSource } from './source.ts';
+import { yamlSource } from './yaml-source.ts';
 
 const schema = v.object({
   host: textSetting('0.0.0.0', 'Address.'),

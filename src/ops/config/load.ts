@@ -1,8 +1,8 @@
 import type * as v from 'valibot';
-import { readShape } from '../../input/schemas/read.js';
-import { readValue } from './read-value.js';
-import { settingsOf, type Group } from './setting.js';
-import type { Source, SourceName } from './source.js';
+import { readShape } from '../../input/schemas/read.ts';
+import { readValue } from './read-value.ts';
+import { settingsOf, type Group } from './setting.ts';
+import type { Source, SourceName } from './source.ts';
 
 /** The configuration cannot be used: one line per problem, each naming its setting. */
 export class ConfigError extends Error {

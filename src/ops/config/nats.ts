@@ -5,8 +5,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
-import { filledText, textLike } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, textLike } from '../../input/schemas/shapes.ts';
 
 export const natsSettings = v.object({
   url: commaListSetting(

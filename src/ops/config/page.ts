@@ -1,4 +1,4 @@
-import { textOfDefault, type Setting } from './setting.js';
+import { textOfDefault, type Setting } from './setting.ts';
 
 const HEAD = `# Settings reference
 

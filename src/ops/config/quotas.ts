@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { listSetting, wholeSetting } from '../../input/schemas/settings.js';
-import { filledText, structure, textLike, whole } from '../../input/schemas/shapes.js';
-import { RIGHTS_FIELDS } from './users.js';
+import { listSetting, wholeSetting } from '../../input/schemas/settings.ts';
+import { filledText, structure, textLike, whole } from '../../input/schemas/shapes.ts';
+import { RIGHTS_FIELDS } from './users.ts';
 
 const LIMIT_MAX = 1e12;
 const ownLimit = v.optional(whole(0, LIMIT_MAX));

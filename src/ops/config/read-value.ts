@@ -1,10 +1,10 @@
-import { readWritten, type Conformed } from '../../input/files/conform.js';
-import { formOf, plainNamesOf } from '../../input/files/form.js';
-import { tryJson, withoutJsonComments } from '../../input/files/json.js';
-import type { Problem } from '../../input/files/problem.js';
-import { asText } from '../../input/files/scalars.js';
-import { didYouMean, likelyName } from '../../input/files/suggest.js';
-import { withoutPasswords, type Setting } from './setting.js';
+import { readWritten, type Conformed } from '../../input/files/conform.ts';
+import { formOf, plainNamesOf } from '../../input/files/form.ts';
+import { tryJson, withoutJsonComments } from '../../input/files/json.ts';
+import type { Problem } from '../../input/files/problem.ts';
+import { asText } from '../../input/files/scalars.ts';
+import { didYouMean, likelyName } from '../../input/files/suggest.ts';
+import { withoutPasswords, type Setting } from './setting.ts';
 
 /** Keys of the settings that count bytes. */
 const COUNTS_BYTES = /Bytes|bodyLimit$|max(Frame|Message|Queue)Size$/;

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { wholeSetting } from '../../input/schemas/settings.js';
+import { wholeSetting } from '../../input/schemas/settings.ts';
 
 const IO_THREADS_MAX = 16;
 

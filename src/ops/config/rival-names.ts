@@ -1,10 +1,10 @@
 // Decides between several names under which one setting is given, and describes their disagreement.
 import { isDeepStrictEqual } from 'node:util';
-import type { Path, Problem } from '../../input/files/problem.js';
-import { asText } from '../../input/files/scalars.js';
-import { isLoopbackHost } from '../../transport/net/loopback.js';
-import { readValue } from './read-value.js';
-import { withoutPasswords, type Setting } from './setting.js';
+import type { Path, Problem } from '../../input/files/problem.ts';
+import { asText } from '../../input/files/scalars.ts';
+import { isLoopbackHost } from '../../transport/net/loopback.ts';
+import { readValue } from './read-value.ts';
+import { withoutPasswords, type Setting } from './setting.ts';
 
 /** A longer text is cut off in a warning. */
 const SHOWN_CHARS_MAX = 100;

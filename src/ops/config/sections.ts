@@ -10,8 +10,8 @@ import {
   switchSetting,
   wholeSetting,
   withLogins,
-} from '../../input/schemas/settings.js';
-import { filledText, oneOf, structure } from '../../input/schemas/shapes.js';
+} from '../../input/schemas/settings.ts';
+import { filledText, oneOf, structure } from '../../input/schemas/shapes.ts';
 
 export const profileSetting = setting(
   oneOf(['serve', 'dev']),

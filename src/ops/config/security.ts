@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { isOriginList } from '../../transport/browser-guard/origins.js';
-import { writtenAs } from '../../input/files/form.js';
+import { isOriginList } from '../../transport/browser-guard/origins.ts';
+import { writtenAs } from '../../input/files/form.ts';
 import {
   choiceSetting,
   setting,
@@ -10,10 +10,10 @@ import {
   listSetting,
   inDev,
   withLogins,
-} from '../../input/schemas/settings.js';
-import { filledText } from '../../input/schemas/shapes.js';
-import { declaredUser, secretProblem } from './users.js';
-import { isLoopbackHost } from '../../transport/net/loopback.js';
+} from '../../input/schemas/settings.ts';
+import { filledText } from '../../input/schemas/shapes.ts';
+import { declaredUser, secretProblem } from './users.ts';
+import { isLoopbackHost } from '../../transport/net/loopback.ts';
 
 const seconds = (what: string) => wholeSetting([0, 86_400], 30, what);
 

@@ -1,5 +1,5 @@
-import { closestName, folded, likelyName } from '../../input/files/suggest.js';
-import type { Setting } from './setting.js';
+import { closestName, folded, likelyName } from '../../input/files/suggest.ts';
+import type { Setting } from './setting.ts';
 
 /** Suggestions in one message. */
 const SUGGESTIONS_MAX = 3;

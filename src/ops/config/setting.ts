@@ -1,7 +1,7 @@
 import type * as v from 'valibot';
-import { partsOf, type Part } from '../../input/schemas/parts.js';
-import { readShape } from '../../input/schemas/read.js';
-import type { DevVariable, SettingNotes } from '../../input/schemas/settings.js';
+import { partsOf, type Part } from '../../input/schemas/parts.ts';
+import { readShape } from '../../input/schemas/read.ts';
+import type { DevVariable, SettingNotes } from '../../input/schemas/settings.ts';
 
 /** How a setting's value is written as text in an environment variable or a flag. */
 export type SettingKind = 'number' | 'boolean' | 'text' | 'choice' | 'pairs' | 'declarations';

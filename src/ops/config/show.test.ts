@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { listSetting, switchSetting, textSetting } from '../../input/schemas/settings.js';
-import { structure } from '../../input/schemas/shapes.js';
-import { loadConfig } from './load.js';
-import { settingsOf } from './setting.js';
-import { showConfig } from './show.js';
-import { environmentSource } from './source.js';
-import { yamlSource } from './yaml-source.js';
+import { listSetting, switchSetting, textSetting } from '../../input/schemas/settings.ts';
+import { structure } from '../../input/schemas/shapes.ts';
+import { loadConfig } from './load.ts';
+import { settingsOf } from './setting.ts';
+import { showConfig } from './show.ts';
+import { environmentSource } from './source.ts';
+import { yamlSource } from './yaml-source.ts';
 
 const schema = v.object({
   host: textSetting('0.0.0.0', ''),

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
-import { escapeVariables } from '../../input/files/variables.js';
-import { withoutPasswords, type Setting } from './setting.js';
-import type { SourceName } from './source.js';
+import { escapeVariables } from '../../input/files/variables.ts';
+import { withoutPasswords, type Setting } from './setting.ts';
+import type { SourceName } from './source.ts';
 
 /** The effective configuration as a YAML file that would give it, each line with where it came from. Secrets are hidden. */
 export function showConfig(

@@ -1,6 +1,6 @@
-import { textOfPath, type Path, type Problem } from '../../input/files/problem.js';
-import { chooseValue, type NamedValue } from './rival-names.js';
-import type { Setting } from './setting.js';
+import { textOfPath, type Path, type Problem } from '../../input/files/problem.ts';
+import { chooseValue, type NamedValue } from './rival-names.ts';
+import type { Setting } from './setting.ts';
 
 /** Where values come from; the first source that has a value wins. */
 export interface Source {

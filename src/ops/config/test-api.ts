@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { commaListSetting, inDev, switchSetting } from '../../input/schemas/settings.js';
-import { ALL_POINTS, splitPoints } from '../../core/strict/selection.js';
-import { closestName } from '../../input/files/suggest.js';
-import { STRICT_POINT_NAMES } from './gen/strict-names.js';
+import { commaListSetting, inDev, switchSetting } from '../../input/schemas/settings.ts';
+import { ALL_POINTS, splitPoints } from '../../core/strict/selection.ts';
+import { closestName } from '../../input/files/suggest.ts';
+import { STRICT_POINT_NAMES } from './gen/strict-names.ts';
 
 export const testApiSettings = v.object({
   enable: inDev(

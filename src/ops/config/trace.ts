@@ -6,7 +6,7 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../input/schemas/settings.js';
+} from '../../input/schemas/settings.ts';
 
 const RATE_RULE = 'must be a number from 0 to 1';
 

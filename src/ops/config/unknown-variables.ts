@@ -1,8 +1,8 @@
 import { distance } from 'fastest-levenshtein';
-import { closestName, folded, likelyName, mistakesBetween } from '../../input/files/suggest.js';
-import type { Environment } from '../../input/files/variables.js';
-import type { Setting } from './setting.js';
-import { isServiceLink } from './source.js';
+import { closestName, folded, likelyName, mistakesBetween } from '../../input/files/suggest.ts';
+import type { Environment } from '../../input/files/variables.ts';
+import type { Setting } from './setting.ts';
+import { isServiceLink } from './source.ts';
 
 /** An environment variable that seems to be meant for Polymq but is not one of its settings. */
 export interface UnknownVariable {

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { structure, textLike } from '../../input/schemas/shapes.js';
+import { structure, textLike } from '../../input/schemas/shapes.ts';
 
 /** Most patterns for each right of a user. */
 const PATTERNS_MAX = 200;

@@ -1,16 +1,16 @@
 import { dirname, resolve } from 'node:path';
-import { printableKey } from '../../input/files/conform.js';
-import { importHintOf, KUBEMQ_CONFIG, otherFormatOf } from '../../input/files/other-formats.js';
-import { ContentError, fileAndLine, textOfPath, type Path } from '../../input/files/problem.js';
-import { asText } from '../../input/files/scalars.js';
-import { closestName, didYouMean } from '../../input/files/suggest.js';
-import { expandVariables, type Environment } from '../../input/files/variables.js';
-import { parseYaml, type YamlDocument } from '../../input/files/yaml.js';
-import { isTable } from '../../input/schemas/read.js';
-import type { NamedValue } from './rival-names.js';
-import { SettingKeys } from './setting-keys.js';
-import type { Setting } from './setting.js';
-import { sourceWithNames, type Source } from './source.js';
+import { printableKey } from '../../input/files/conform.ts';
+import { importHintOf, KUBEMQ_CONFIG, otherFormatOf } from '../../input/files/other-formats.ts';
+import { ContentError, fileAndLine, textOfPath, type Path } from '../../input/files/problem.ts';
+import { asText } from '../../input/files/scalars.ts';
+import { closestName, didYouMean } from '../../input/files/suggest.ts';
+import { expandVariables, type Environment } from '../../input/files/variables.ts';
+import { parseYaml, type YamlDocument } from '../../input/files/yaml.ts';
+import { isTable } from '../../input/schemas/read.ts';
+import type { NamedValue } from './rival-names.ts';
+import { SettingKeys } from './setting-keys.ts';
+import type { Setting } from './setting.ts';
+import { sourceWithNames, type Source } from './source.ts';
 
 const TYPING_ERRORS_MAX = 3;
 

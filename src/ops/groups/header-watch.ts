@@ -1,5 +1,5 @@
-import type { QueueGroups } from '../../core/group-types.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
+import type { QueueGroups } from '../../core/group-types.ts';
+import type { QueueStats } from '../../core/queue-stats-types.ts';
 
 /** This many messages without the header are evidence enough, or `ALL_MESSAGES_MIN` if they are all that the queue has received. */
 const SAMPLED_MESSAGES_MIN = 100;

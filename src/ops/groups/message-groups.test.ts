@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { openBroker } from '../../core/broker.js';
-import { channelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { MessageGroups } from './message-groups.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { openBroker } from '../../core/broker.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { MessageGroups } from './message-groups.ts';
 
 const channel = channelName('orders');
 const clock = new ManualClock();

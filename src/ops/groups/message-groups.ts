@@ -1,14 +1,14 @@
-import { realTime, type Clock } from '../../base/clock.js';
-import { Slice } from '../../base/slices.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { GroupList, GroupQuery, QueueGroups } from '../../core/group-types.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
-import type { QueueSettings } from '../../core/queue-types.js';
-import { GROUPS, type GroupFacts, type GroupsCall } from '../services.js';
-import { HeaderWatch } from './header-watch.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import { Slice } from '../../base/slices.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { GroupList, GroupQuery, QueueGroups } from '../../core/group-types.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import type { QueueStats } from '../../core/queue-stats-types.ts';
+import type { QueueSettings } from '../../core/queue-types.ts';
+import { GROUPS, type GroupFacts, type GroupsCall } from '../services.ts';
+import { HeaderWatch } from './header-watch.ts';
 
 /** Lists and the overview leave out the facts of a node that is silent for this long. */
 const PATIENCE_MS = 1_000;

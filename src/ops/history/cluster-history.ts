@@ -1,12 +1,12 @@
-import { isAdministrator } from '../../connectors/kit/access/administrator.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import type { Json } from '../api/responses/json.js';
-import type { History } from './history.js';
-import { addPoints, NO_RATES, roundRate, type Rates } from './series.js';
-import { UNKNOWN_HOST } from '../../core/access/resource.js';
-import type { AnswerTo } from '../../core/ports/services.js';
-import { HISTORY, type HistoryCall } from '../services.js';
+import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { History } from './history.ts';
+import { addPoints, NO_RATES, roundRate, type Rates } from './series.ts';
+import { UNKNOWN_HOST } from '../../core/access/resource.ts';
+import type { AnswerTo } from '../../core/ports/services.ts';
+import { HISTORY, type HistoryCall } from '../services.ts';
 
 /** Most resources whose rates a node tells another. */
 const RATES_PER_ANSWER_MAX = 10_000;

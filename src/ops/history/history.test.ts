@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { quietTurns } from '../../../test/support/harness/turns.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { openBroker } from '../../core/broker.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import { History } from './history.js';
-import { LOCAL_PLACEMENT } from '../../core/ports/placement.js';
+import { quietTurns } from '../../../test/support/harness/turns.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { openBroker } from '../../core/broker.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import { History } from './history.ts';
+import { LOCAL_PLACEMENT } from '../../core/ports/placement.ts';
 
 it('topics that never repeat do not pile up, and one that is still used keeps its history', async () => {
   const clock = new ManualClock();

@@ -1,11 +1,11 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { inSlices } from '../../base/slices.js';
-import type { Connector } from '../../connectors/kit/connector.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Placement } from '../../core/ports/placement.js';
-import type { QueueStats, StateQueueTest } from '../../core/queue-stats-types.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { inSlices } from '../../base/slices.ts';
+import type { Connector } from '../../connectors/kit/connector.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import type { QueueStats, StateQueueTest } from '../../core/queue-stats-types.ts';
 import {
   addSamples,
   EMPTY_SAMPLE,
@@ -14,7 +14,7 @@ import {
   type Point,
   type Rates,
   type Sample,
-} from './series.js';
+} from './series.ts';
 
 const HISTORY_LIMITS = {
   /** The time between samples, for each `channelsPerInterval` queues and logs. That bounds the share of the CPU. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { EMPTY_SAMPLE, Series } from './series.js';
+import { EMPTY_SAMPLE, Series } from './series.ts';
 
 const withReady = (ready: number) => ({ ...EMPTY_SAMPLE, ready });
 

@@ -1,9 +1,9 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { PeekedMessage } from '../../core/queue-types.js';
-import type { Json } from '../api/responses/json.js';
-import { reasonOf } from '../trace/waiting.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { PeekedMessage } from '../../core/queue-types.ts';
+import type { Json } from '../api/responses/json.ts';
+import { reasonOf } from '../trace/waiting.ts';
 
 /** By sequence, why these ready messages are held back by their ordered groups. It is empty if the queue's node cannot say. */
 export async function blockedAmong(

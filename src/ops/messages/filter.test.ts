@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
-import type { WaitingSteps } from './decode/waiting-steps.js';
-import { matcherOf, type Filter } from './filter.js';
-import { findJsonValue } from '../../base/json-scan.js';
+import type { ShownMessage } from '../../connectors/kit/resources/message-format.ts';
+import type { WaitingSteps } from './decode/waiting-steps.ts';
+import { matcherOf, type Filter } from './filter.ts';
+import { findJsonValue } from '../../base/json-scan.ts';
 
 function finish<T>(work: WaitingSteps<T>): { result: T; pauses: number } {
   for (let pauses = 0; ; pauses++) {

@@ -1,17 +1,17 @@
 import { StringDecoder } from 'node:string_decoder';
 import * as v from 'valibot';
-import type { Steps } from '../../base/slices.js';
-import { bufferOf } from '../../base/bytes.js';
-import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { textFinder } from '../../base/text-search.js';
-import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.js';
-import type { ShownMessage } from '../../connectors/kit/resources/message-format.js';
-import { structure, tableOf } from '../../input/schemas/shapes.js';
-import { BrokerError } from '../../core/errors.js';
-import { decodeBody, isPartlyDecoded, type DecodedBody, type DecodedKey } from './decode/decode-body.js';
-import { keyValue } from './decode/key-values.js';
-import type { WaitingSteps } from './decode/waiting-steps.js';
-import { findJsonValue, isJsonString } from '../../base/json-scan.js';
+import type { Steps } from '../../base/slices.ts';
+import { bufferOf } from '../../base/bytes.ts';
+import { parseExactJson, stringifyExactJson } from '../../base/exact-json.ts';
+import { textFinder } from '../../base/text-search.ts';
+import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.ts';
+import type { ShownMessage } from '../../connectors/kit/resources/message-format.ts';
+import { structure, tableOf } from '../../input/schemas/shapes.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { decodeBody, isPartlyDecoded, type DecodedBody, type DecodedKey } from './decode/decode-body.ts';
+import { keyValue } from './decode/key-values.ts';
+import type { WaitingSteps } from './decode/waiting-steps.ts';
+import { findJsonValue, isJsonString } from '../../base/json-scan.ts';
 
 /** Longest search text, field path or value. */
 const TEXT_LENGTH_MAX = 1024 * 1024;

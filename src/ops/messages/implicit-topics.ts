@@ -2,13 +2,13 @@
  * A protocol whose topics need no creating claims every name under its prefix, and programs that are older than that protocol use such
  * names for queues and logs. So a plain send goes to the topic only while a subscriber would get it, and is stored otherwise.
  */
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Resources } from '../api/resources/resources.js';
-import type { Json } from '../api/responses/json.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Resources } from '../api/resources/resources.ts';
+import type { Json } from '../api/responses/json.ts';
 
 /** Makes a dry run of an empty message. */
 export type Probe = (topic: Resource) => Promise<Json<'Destinations'>>;

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
-import { hashKey, type TargetRules, type WriterRequest } from '../../connectors/kit/portable/writer.js';
-import { ADDED, ADDED_PREFIX, Additions } from '../../connectors/kit/portable/additions.js';
+import { hashKey, type TargetRules, type WriterRequest } from '../../connectors/kit/portable/writer.ts';
+import { ADDED, ADDED_PREFIX, Additions } from '../../connectors/kit/portable/additions.ts';
 import {
   attributeTags,
   formatBytes,
@@ -8,11 +8,11 @@ import {
   textAttributes,
   type PortableMessage,
   type PropertyName,
-} from '../../connectors/kit/portable/message.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { AdminMessage, Resource } from '../../connectors/kit/resources/resources.js';
-import type { StoredMessage, Tags } from '../../core/message.js';
-import type { Delivery } from '../../core/queue-types.js';
+} from '../../connectors/kit/portable/message.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { AdminMessage, Resource } from '../../connectors/kit/resources/resources.ts';
+import type { StoredMessage, Tags } from '../../core/message.ts';
+import type { Delivery } from '../../core/queue-types.ts';
 
 /** In the topic's own fields, these could get the message dropped as a duplicate or as expired. */
 const ATTRIBUTE_ONLY: ReadonlySet<PropertyName> = new Set(['id', 'expiry']);

@@ -1,11 +1,11 @@
-import { encodeKey, textAttributes, attributeTags } from '../../connectors/kit/portable/message.js';
-import { createStandIn, sendTargetOf } from './implicit-topics.js';
-import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
+import { encodeKey, textAttributes, attributeTags } from '../../connectors/kit/portable/message.ts';
+import { createStandIn, sendTargetOf } from './implicit-topics.ts';
+import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
 import {
   cannotPublish,
   labelOf,
   type ResourceManager,
-} from '../../connectors/kit/resources/resource-manager.js';
+} from '../../connectors/kit/resources/resource-manager.ts';
 import type {
   Actor,
   AdminMessage,
@@ -13,20 +13,20 @@ import type {
   PublishRequest,
   Resource,
   SavedFields,
-} from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Tags } from '../../core/message.js';
-import { bodyBytesOf } from '../api/messages/message-json.js';
-import { Resources, withWarnings, type ResourceSource } from '../api/resources/resources.js';
-import type { ResourceKey } from '../resources/types.js';
-import { protocolOf } from '../resources/view.js';
-import type { Json } from '../api/responses/json.js';
-import { vanishedWarning, wouldVanish } from './reach.js';
-import { requireNeeds } from '../../connectors/kit/access/declarations.js';
-import { PUBLISH } from '../api/security/rights.js';
-import type { ProtocolCatalog } from '../protocols.js';
+} from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Tags } from '../../core/message.ts';
+import { bodyBytesOf } from '../api/messages/message-json.ts';
+import { Resources, withWarnings, type ResourceSource } from '../api/resources/resources.ts';
+import type { ResourceKey } from '../resources/types.ts';
+import { protocolOf } from '../resources/view.ts';
+import type { Json } from '../api/responses/json.ts';
+import { vanishedWarning, wouldVanish } from './reach.ts';
+import { requireNeeds } from '../../connectors/kit/access/declarations.ts';
+import { PUBLISH } from '../api/security/rights.ts';
+import type { ProtocolCatalog } from '../protocols.ts';
 
 /** Most destinations in the answer to a dry run. Those that get the message come first. */
 const DESTINATIONS_MAX = 1000;

@@ -1,27 +1,27 @@
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
 import {
   PLAIN_FORMAT,
   type MessageFormat,
   type QueuePlace,
   type ShownMessage,
-} from '../../connectors/kit/resources/message-format.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
+} from '../../connectors/kit/resources/message-format.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
 import type {
   BrowsedMessage,
   BrowsePage,
   BrowseRequest,
   MessageRef,
   MessageState,
-} from '../../core/browse-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Resources } from '../api/resources/resources.js';
-import { runWaiting, type WaitingSteps } from './decode/waiting-steps.js';
-import { matcherOf, type Filter } from './filter.js';
-import { givenPriorityOf, senderFormatOf } from './sender-format.js';
-import { cursorText, type Cursor } from './refs.js';
-import type { Json } from '../api/responses/json.js';
-import { blockedAmong } from './blocked.js';
+} from '../../core/browse-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Resources } from '../api/resources/resources.ts';
+import { runWaiting, type WaitingSteps } from './decode/waiting-steps.ts';
+import { matcherOf, type Filter } from './filter.ts';
+import { givenPriorityOf, senderFormatOf } from './sender-format.ts';
+import { cursorText, type Cursor } from './refs.ts';
+import type { Json } from '../api/responses/json.ts';
+import { blockedAmong } from './blocked.ts';
 
 /** Most messages and bytes that one step reads. A step reads at least one message, whatever its size. */
 const STEP_MESSAGES_MAX = 2000;

@@ -1,5 +1,5 @@
-import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { AdminMessage, PublishRequest, Resource } from '../../connectors/kit/resources/resources.js';
+import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { AdminMessage, PublishRequest, Resource } from '../../connectors/kit/resources/resources.ts';
 
 /** Whether a publish would store the message nowhere. False if the publish would fail, which then reports its own error. */
 export async function wouldVanish(

@@ -4,16 +4,16 @@ import {
   type MessageEdit,
   type MessageFormat,
   type ShownMessage,
-} from '../../connectors/kit/resources/message-format.js';
-import type { Replacement, TakeOrder } from '../../core/browse-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Json } from '../api/responses/json.js';
-import type { Queue, QueueReader, ReadMessage } from './queue-reader.js';
-import { refText } from './refs.js';
-import { noRoomText, roomForMove, type TakeRoom } from '../../connectors/kit/delivery/room.js';
-import { requireNeeds } from '../../connectors/kit/access/declarations.js';
-import { MOVE } from '../api/security/rights.js';
+} from '../../connectors/kit/resources/message-format.ts';
+import type { Replacement, TakeOrder } from '../../core/browse-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { Queue, QueueReader, ReadMessage } from './queue-reader.ts';
+import { refText } from './refs.ts';
+import { noRoomText, roomForMove, type TakeRoom } from '../../connectors/kit/delivery/room.ts';
+import { requireNeeds } from '../../connectors/kit/access/declarations.ts';
+import { MOVE } from '../api/security/rights.ts';
 
 export type TakeResult = Json<'SelectionResults'>['results'][number] & {
   readonly to?: ChannelName | undefined;

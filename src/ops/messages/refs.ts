@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import type { MessageRef } from '../../core/browse-types.js';
+import type { MessageRef } from '../../core/browse-types.ts';
 
 /** Two whole numbers that are small enough to be exact. */
 const PAIR = /^\d{1,15}-\d{1,15}$/;

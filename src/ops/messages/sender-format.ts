@@ -1,6 +1,6 @@
-import type { MessageFormat } from '../../connectors/kit/resources/message-format.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { StoredMessage } from '../../core/message.js';
+import type { MessageFormat } from '../../connectors/kit/resources/message-format.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { StoredMessage } from '../../core/message.ts';
 
 /** The format of the protocol that sent a message. Undefined for a native message. */
 export function senderFormatOf(manager: ResourceManager, message: StoredMessage): MessageFormat | undefined {

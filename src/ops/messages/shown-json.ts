@@ -1,10 +1,10 @@
-import type { DeadLetterOrigin } from '../../connectors/kit/resources/message-format.js';
-import { isVisible, labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import { PARKED } from '../../core/commit-types.js';
-import type { Json } from '../api/responses/json.js';
-import { bodyJson, LISTED_BODY_BYTES_MAX } from './decode/decoded-json.js';
-import type { QueueReader, ReadMessage } from './queue-reader.js';
-import { refText } from './refs.js';
+import type { DeadLetterOrigin } from '../../connectors/kit/resources/message-format.ts';
+import { isVisible, labelOf } from '../../connectors/kit/resources/resource-manager.ts';
+import { PARKED } from '../../core/commit-types.ts';
+import type { Json } from '../api/responses/json.ts';
+import { bodyJson, LISTED_BODY_BYTES_MAX } from './decode/decoded-json.ts';
+import type { QueueReader, ReadMessage } from './queue-reader.ts';
+import { refText } from './refs.ts';
 
 /** A message as the browse, search and single-message routes return it. */
 export function shownJson(

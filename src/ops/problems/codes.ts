@@ -1,23 +1,23 @@
 // Every problem, with how it is judged, what it says and what to do. The codes are released. See docs/adr/0106.
-import type { DropReason } from '../../core/drop-reasons.js';
-import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.js';
-import { BlockedGroups } from './judges/blocked-groups.js';
-import { BlockedPartition } from './judges/blocked-partition.js';
-import { OtherDrops, PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.js';
-import { FailingDeliveries } from './judges/failing-deliveries.js';
+import type { DropReason } from '../../core/drop-reasons.ts';
+import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.ts';
+import { BlockedGroups } from './judges/blocked-groups.ts';
+import { BlockedPartition } from './judges/blocked-partition.ts';
+import { OtherDrops, PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.ts';
+import { FailingDeliveries } from './judges/failing-deliveries.ts';
 import {
   PartitionFallingBehind,
   QueueFallingBehind,
   SubscriberFallingBehind,
-} from './judges/falling-behind.js';
-import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './judges/judge.js';
-import { RebalancingGroups } from './judges/rebalancing-groups.js';
-import { ReconnectingClients } from './judges/reconnecting-clients.js';
-import { RedeliveryLoop } from './judges/redelivery-loop.js';
-import { FullQueue, RefusedSenders } from './judges/refused-senders.js';
-import { StalledConsumers } from './judges/stalled-consumers.js';
-import { StalledSubscriber } from './judges/stalled-subscriber.js';
-import { formatSpan, messages } from './words.js';
+} from './judges/falling-behind.ts';
+import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './judges/judge.ts';
+import { RebalancingGroups } from './judges/rebalancing-groups.ts';
+import { ReconnectingClients } from './judges/reconnecting-clients.ts';
+import { RedeliveryLoop } from './judges/redelivery-loop.ts';
+import { FullQueue, RefusedSenders } from './judges/refused-senders.ts';
+import { StalledConsumers } from './judges/stalled-consumers.ts';
+import { StalledSubscriber } from './judges/stalled-subscriber.ts';
+import { formatSpan, messages } from './words.ts';
 
 export interface Remedy {
   readonly advice: string;

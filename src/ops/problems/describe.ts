@@ -1,10 +1,10 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { NamedConsumer } from '../../core/waiting-types.js';
-import type { Json } from '../api/responses/json.js';
-import { visibleConnection } from '../trace/waiting.js';
-import { WATCHED } from './codes.js';
-import type { Finding, WatchedCode } from './findings.js';
-import { formatSpan } from './words.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { NamedConsumer } from '../../core/waiting-types.ts';
+import type { Json } from '../api/responses/json.ts';
+import { visibleConnection } from '../trace/waiting.ts';
+import { WATCHED } from './codes.ts';
+import type { Finding, WatchedCode } from './findings.ts';
+import { formatSpan } from './words.ts';
 
 /** A finding as one client may see it. Ids and keys are content, so it is undefined unless the client may read the messages. */
 export function describeFinding<Code extends WatchedCode>(

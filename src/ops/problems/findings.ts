@@ -1,10 +1,10 @@
 // What a node has found by comparing its samples. Findings cross nodes as JSON, so a released field must keep its meaning.
-import type { ChannelName } from '../../core/channel-name.js';
-import type { DropReason } from '../../core/drop-reasons.js';
-import type { NamedConsumer } from '../../core/waiting-types.js';
-import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.js';
-import type { Refusal } from '../security/recent-refusals.js';
-import type { ClientFailure, MemberFailure, Place } from '../../core/ports/setbacks.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { DropReason } from '../../core/drop-reasons.ts';
+import type { NamedConsumer } from '../../core/waiting-types.ts';
+import type { AssignedPartition } from '../../connectors/kit/resources/reader-samples.ts';
+import type { Refusal } from '../security/recent-refusals.ts';
+import type { ClientFailure, MemberFailure, Place } from '../../core/ports/setbacks.ts';
 
 interface BaseFacts extends NamedConsumer {
   /** When the node first saw it, in message time. It may have begun earlier. */

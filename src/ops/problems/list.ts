@@ -1,5 +1,5 @@
-import type { Json } from '../api/responses/json.js';
-import { WATCHED } from './codes.js';
+import type { Json } from '../api/responses/json.ts';
+import { WATCHED } from './codes.ts';
 
 const BROKER = { kind: 'broker', type: 'Broker', name: 'node' };
 

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { MessageEvents } from '../../core/ports/observer.js';
-import { problemListOf } from './list.js';
-import { ProblemMonitor, type MonitorParts } from './monitor.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { MessageEvents } from '../../core/ports/observer.ts';
+import { problemListOf } from './list.ts';
+import { ProblemMonitor, type MonitorParts } from './monitor.ts';
 
 it('keeps what it knows of the other nodes, and counts one of 0.7.0 as unreachable', async () => {
   const findings = [{ code: 'group-blocked' }, { code: 'of-a-later-release' }];

@@ -1,16 +1,16 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { MetricFamily } from '../../connectors/kit/connector.js';
-import { BrokerError } from '../../core/errors.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import { PROBLEMS } from '../services.js';
-import { WATCHED_CODES } from './codes.js';
-import type { Findings } from './findings.js';
-import { NodeRounds, type NodeRoundParts } from './node-rounds.js';
-import { QueueRounds, type QueueRoundParts } from './queue-rounds.js';
-import { ReaderRounds, type ReaderRoundParts } from './reader-rounds.js';
-import type { Rounds } from './rounds.js';
-import { SubscriberRounds } from './subscriber-rounds.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { MetricFamily } from '../../connectors/kit/connector.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import { PROBLEMS } from '../services.ts';
+import { WATCHED_CODES } from './codes.ts';
+import type { Findings } from './findings.ts';
+import { NodeRounds, type NodeRoundParts } from './node-rounds.ts';
+import { QueueRounds, type QueueRoundParts } from './queue-rounds.ts';
+import { ReaderRounds, type ReaderRoundParts } from './reader-rounds.ts';
+import type { Rounds } from './rounds.ts';
+import { SubscriberRounds } from './subscriber-rounds.ts';
 
 export const INTERVAL_MS = 10_000;
 /** Most findings, and most resting subjects, that a node tells another. */

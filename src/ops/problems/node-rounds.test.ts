@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import type { ChannelName } from '../../core/channel-name.js';
-import { MessageEvents } from '../../core/ports/observer.js';
-import { NodeRounds, type NodeRoundParts } from './node-rounds.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { MessageEvents } from '../../core/ports/observer.ts';
+import { NodeRounds, type NodeRoundParts } from './node-rounds.ts';
 
 function rig() {
   const events = new MessageEvents();

@@ -1,10 +1,10 @@
-import { ADMINISTRATION } from '../../core/access/resource.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { Place } from '../../core/ports/setbacks.js';
-import type { Refusal } from '../security/recent-refusals.js';
-import { WATCHED, WATCHED_CODES } from './codes.js';
+import { ADMINISTRATION } from '../../core/access/resource.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { Place } from '../../core/ports/setbacks.ts';
+import type { Refusal } from '../security/recent-refusals.ts';
+import { WATCHED, WATCHED_CODES } from './codes.ts';
 import {
   BROKER_KEY,
   CHANNEL_KEY,
@@ -12,9 +12,9 @@ import {
   type Finding,
   type Findings,
   type RefusalFacts,
-} from './findings.js';
-import type { NodeMoment, Placed } from './judges/judge.js';
-import { worstOf, type Rounds } from './rounds.js';
+} from './findings.ts';
+import type { NodeMoment, Placed } from './judges/judge.ts';
+import { worstOf, type Rounds } from './rounds.ts';
 
 export interface NodeRoundParts {
   readonly events: MessageEvents;

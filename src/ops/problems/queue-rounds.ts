@@ -1,13 +1,13 @@
-import { Slice } from '../../base/slices.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { isUsersQueue, type MessageEvents } from '../../core/ports/observer.js';
-import type { QueueSample } from '../../core/progress-types.js';
-import { WATCHED, WATCHED_CODES } from './codes.js';
-import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
-import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.js';
-import { Rhythm } from './rhythm.js';
-import { worstOf, type Rounds } from './rounds.js';
+import { Slice } from '../../base/slices.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { isUsersQueue, type MessageEvents } from '../../core/ports/observer.ts';
+import type { QueueSample } from '../../core/progress-types.ts';
+import { WATCHED, WATCHED_CODES } from './codes.ts';
+import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
+import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.ts';
+import { Rhythm } from './rhythm.ts';
+import { worstOf, type Rounds } from './rounds.ts';
 
 /** `falling-behind` is judged last, because the other findings may explain a growth. */
 const JUDGING_ORDER: readonly WatchedCode[] = [

@@ -1,14 +1,14 @@
-import { Slice } from '../../base/slices.js';
-import type { Connector } from '../../connectors/kit/connector.js';
-import { lagOf } from '../../connectors/kit/resources/partitions.js';
-import type { AssignedPartition, ReaderSample } from '../../connectors/kit/resources/reader-samples.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { WATCHED, WATCHED_CODES } from './codes.js';
-import { readerKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
-import { GAP_MS_MAX, type PartitionJudge, type PartitionMoment } from './judges/judge.js';
-import { Rhythm } from './rhythm.js';
-import { worstOf, type Rounds } from './rounds.js';
+import { Slice } from '../../base/slices.ts';
+import type { Connector } from '../../connectors/kit/connector.ts';
+import { lagOf } from '../../connectors/kit/resources/partitions.ts';
+import type { AssignedPartition, ReaderSample } from '../../connectors/kit/resources/reader-samples.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { WATCHED, WATCHED_CODES } from './codes.ts';
+import { readerKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
+import { GAP_MS_MAX, type PartitionJudge, type PartitionMoment } from './judges/judge.ts';
+import { Rhythm } from './rhythm.ts';
+import { worstOf, type Rounds } from './rounds.ts';
 
 export interface ReaderRoundParts {
   readonly connectors: readonly Pick<Connector, 'sampleReaders'>[];

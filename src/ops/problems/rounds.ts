@@ -1,4 +1,4 @@
-import type { Finding, Findings } from './findings.js';
+import type { Finding, Findings } from './findings.ts';
 
 /** Most findings with one code about one resource. */
 const FINDINGS_PER_CODE_MAX = 5;

@@ -1,11 +1,11 @@
-import { Slice } from '../../base/slices.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { SubscriberSample } from '../../core/progress-types.js';
-import { WATCHED, WATCHED_CODES } from './codes.js';
-import { logKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.js';
-import type { SubscriberJudge, SubscriberMoment } from './judges/judge.js';
-import type { QueueRoundParts, SampledPartition } from './queue-rounds.js';
-import { worstOf, type Rounds } from './rounds.js';
+import { Slice } from '../../base/slices.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { SubscriberSample } from '../../core/progress-types.ts';
+import { WATCHED, WATCHED_CODES } from './codes.ts';
+import { logKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
+import type { SubscriberJudge, SubscriberMoment } from './judges/judge.ts';
+import type { QueueRoundParts, SampledPartition } from './queue-rounds.ts';
+import { worstOf, type Rounds } from './rounds.ts';
 
 type Parts = Pick<QueueRoundParts, 'partitions'>;
 type Judges = readonly (readonly [WatchedCode, SubscriberJudge<FactsByCode[WatchedCode]>])[];

@@ -1,5 +1,5 @@
-import type { ShownRecord } from '../../connectors/kit/resources/partitions.js';
-import type { Partition, PartitionedTopic } from './topic.js';
+import type { ShownRecord } from '../../connectors/kit/resources/partitions.ts';
+import type { Partition, PartitionedTopic } from './topic.ts';
 
 /** Most bytes that one read of a log returns. */
 const READ_BYTES_MAX = 1024 * 1024;

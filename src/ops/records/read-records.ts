@@ -1,16 +1,16 @@
 // Reads the committed records of a topic's partitions as one list. Each partition keeps its order, and timestamps interleave them.
-import { bufferOf } from '../../base/bytes.js';
-import { Slice } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import { BrokerError } from '../../core/errors.js';
-import { ANSWER_BYTES_MAX } from '../api/requests/limits.js';
-import type { Json } from '../api/responses/json.js';
-import { decodeKey, DECODING_LIMITS } from '../messages/decode/decode-body.js';
-import { LISTED_BODY_BYTES_MAX, bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
-import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
-import { matcherOf, type Filter } from '../messages/filter.js';
-import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.js';
-import { offsetAt, partitionsOf, type Partition, type PartitionedTopic } from './topic.js';
+import { bufferOf } from '../../base/bytes.ts';
+import { Slice } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { ANSWER_BYTES_MAX } from '../api/requests/limits.ts';
+import type { Json } from '../api/responses/json.ts';
+import { decodeKey, DECODING_LIMITS } from '../messages/decode/decode-body.ts';
+import { LISTED_BODY_BYTES_MAX, bodyJson, decodedJson } from '../messages/decode/decoded-json.ts';
+import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.ts';
+import { matcherOf, type Filter } from '../messages/filter.ts';
+import { PartitionScan, recordsBetween, type PlacedRecord } from './partition-scan.ts';
+import { offsetAt, partitionsOf, type Partition, type PartitionedTopic } from './topic.ts';
 
 /** One request ends after it has examined this much, and returns its cursor. */
 const STEP_LIMITS = { records: 10_000, bytes: 64 * 1024 * 1024 } as const;

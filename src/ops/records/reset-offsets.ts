@@ -2,12 +2,12 @@ import {
   labelOf,
   notRunning,
   type ResourceManager,
-} from '../../connectors/kit/resources/resource-manager.js';
-import type { Actor, Resource } from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Json } from '../api/responses/json.js';
-import { offsetAt, partitionedTopic, partitionsOf, type Partition, type PartitionedTopic } from './topic.js';
+} from '../../connectors/kit/resources/resource-manager.ts';
+import type { Actor, Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Json } from '../api/responses/json.ts';
+import { offsetAt, partitionedTopic, partitionsOf, type Partition, type PartitionedTopic } from './topic.ts';
 
 interface Reset {
   readonly to?: 'earliest' | 'latest' | undefined;

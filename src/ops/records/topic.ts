@@ -1,13 +1,13 @@
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import type { RecordFormat } from '../../connectors/kit/resources/partitions.js';
-import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { requireNeeds } from '../../connectors/kit/access/declarations.js';
-import { READ_RECORDS } from '../api/security/rights.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import type { RecordFormat } from '../../connectors/kit/resources/partitions.ts';
+import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { requireNeeds } from '../../connectors/kit/access/declarations.ts';
+import { READ_RECORDS } from '../api/security/rights.ts';
 
 /** A topic with partitions, as one client reads it. */
 export interface PartitionedTopic {

@@ -1,17 +1,17 @@
 import type * as v from 'valibot';
-import { field, isNativeKind, KEY_FIELD } from '../../connectors/kit/resources/resource-kinds.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
+import { field, isNativeKind, KEY_FIELD } from '../../connectors/kit/resources/resource-kinds.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
 import type {
   Actor,
   ConnectorResources,
   Resource,
   ResourceLink,
   ResourceOperations,
-} from '../../connectors/kit/resources/resources.js';
-import { filledText, structure } from '../../input/schemas/shapes.js';
-import type { Alias, Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { setAlias } from '../set-alias.js';
+} from '../../connectors/kit/resources/resources.ts';
+import { filledText, structure } from '../../input/schemas/shapes.ts';
+import type { Alias, Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { setAlias } from '../set-alias.ts';
 
 export const ALIAS = 'alias';
 

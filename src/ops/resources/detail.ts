@@ -1,17 +1,17 @@
-import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
-import type { Json } from '../api/responses/json.js';
-import { hasOrderedGroups } from '../groups/message-groups.js';
-import { ALIAS } from './aliases.js';
-import { Graph } from './graph.js';
-import { partitionDetails, readerDetails } from './partitions.js';
-import { missingTarget, Problems, routeProblems } from './problems.js';
-import { routingOf, type ResourceView } from './view.js';
-import { receiversOf } from '../receivers.js';
-import { visibleConnection } from '../trace/waiting.js';
-import { SESSION_SEPARATOR, sessionIdOf } from '../../connectors/kit/session-groups.js';
-import { BrokerError } from '../../core/errors.js';
-import { bodyJson } from '../messages/decode/decoded-json.js';
+import { showsChannel } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
+import type { Json } from '../api/responses/json.ts';
+import { hasOrderedGroups } from '../groups/message-groups.ts';
+import { ALIAS } from './aliases.ts';
+import { Graph } from './graph.ts';
+import { partitionDetails, readerDetails } from './partitions.ts';
+import { missingTarget, Problems, routeProblems } from './problems.ts';
+import { routingOf, type ResourceView } from './view.ts';
+import { receiversOf } from '../receivers.ts';
+import { visibleConnection } from '../trace/waiting.ts';
+import { SESSION_SEPARATOR, sessionIdOf } from '../../connectors/kit/session-groups.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { bodyJson } from '../messages/decode/decoded-json.ts';
 
 /** Most related resources in a detail. */
 const RELATED_MAX = 1_000;

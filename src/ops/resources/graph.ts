@@ -1,10 +1,10 @@
-import { percentDecode } from '../../base/percent.js';
-import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
-import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
-import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.js';
-import { ALIAS } from './aliases.js';
-import type { ResourceKey } from './types.js';
-import { routingOf, type ResourceView } from './view.js';
+import { percentDecode } from '../../base/percent.ts';
+import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
+import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.ts';
+import { ALIAS } from './aliases.ts';
+import type { ResourceKey } from './types.ts';
+import { routingOf, type ResourceView } from './view.ts';
 
 export interface GraphNode {
   readonly id: string;

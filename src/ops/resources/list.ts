@@ -1,12 +1,12 @@
-import { containsIgnoringCase } from '../../base/text-search.js';
-import { inSlices } from '../../base/slices.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Json } from '../api/responses/json.js';
-import { nodeIdOf } from './graph.js';
-import { Ranking, type Ranked } from './ranking.js';
-import type { ListQuery } from './types.js';
-import { matches, protocolOf, routingOf, type ResourceStats, type ResourceView } from './view.js';
+import { containsIgnoringCase } from '../../base/text-search.ts';
+import { inSlices } from '../../base/slices.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Json } from '../api/responses/json.ts';
+import { nodeIdOf } from './graph.ts';
+import { Ranking, type Ranked } from './ranking.ts';
+import type { ListQuery } from './types.ts';
+import { matches, protocolOf, routingOf, type ResourceStats, type ResourceView } from './view.ts';
 
 /** One page of the resources that match, sorted over all of them. */
 export async function listResources(

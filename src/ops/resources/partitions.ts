@@ -4,12 +4,12 @@ import {
   type ReaderMember,
   type ReaderOffset,
   type TopicPartition,
-} from '../../connectors/kit/resources/partitions.js';
-import { isVisible } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Json } from '../api/responses/json.js';
-import type { ResourceView } from './view.js';
+} from '../../connectors/kit/resources/partitions.ts';
+import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { ResourceView } from './view.ts';
 
 /** Most partitions in the details of a reader. Those with the most lag are kept. */
 const READER_OFFSETS_MAX = 5_000;

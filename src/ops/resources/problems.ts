@@ -1,16 +1,16 @@
-import { inSlices } from '../../base/slices.js';
-import { isAdministrator } from '../../connectors/kit/access/administrator.js';
-import { isInternalSubscriptionName } from '../../core/channel-name.js';
-import type { Json } from '../api/responses/json.js';
-import { STANDING, type StandingCode } from '../problems/codes.js';
-import { describeFinding } from '../problems/describe.js';
-import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.js';
-import type { ClusterFindings } from '../problems/monitor.js';
-import { messages } from '../problems/words.js';
-import type { Graph, GraphNode } from './graph.js';
-import { STRAY_QUEUE } from './stray-queues.js';
-import type { ResourceStats, ResourceView } from './view.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
+import { inSlices } from '../../base/slices.ts';
+import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
+import { isInternalSubscriptionName } from '../../core/channel-name.ts';
+import type { Json } from '../api/responses/json.ts';
+import { STANDING, type StandingCode } from '../problems/codes.ts';
+import { describeFinding } from '../problems/describe.ts';
+import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.ts';
+import type { ClusterFindings } from '../problems/monitor.ts';
+import { messages } from '../problems/words.ts';
+import type { Graph, GraphNode } from './graph.ts';
+import { STRAY_QUEUE } from './stray-queues.ts';
+import type { ResourceStats, ResourceView } from './view.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
 
 /** A consumer may be away for this long: between two polls, during a restart, or before its first message. */
 const ABSENCE_MS_MAX = 60_000;

@@ -1,4 +1,4 @@
-import type { ResourceKey } from './types.js';
+import type { ResourceKey } from './types.ts';
 
 /** A resource to sort by `value`, and then by name. */
 export interface Ranked extends ResourceKey {

@@ -1,16 +1,16 @@
-import { notPurgeable } from '../../connectors/kit/resources/resource-manager.js';
-import type { Definition, Resource, ResourceCollection } from '../../connectors/kit/resources/resources.js';
-import { BrokerError } from '../../core/errors.js';
-import { isTable } from '../../input/schemas/read.js';
-import { countOf, deleteQueue } from '../api/queues/delete-queue.js';
-import { Resources } from '../api/resources/resources.js';
-import type { Json } from '../api/responses/json.js';
-import { detailOf } from './detail.js';
-import { listResources } from './list.js';
-import { topologyOf } from './topology.js';
-import type { Caller, ResourceKey, ResourceRequest, ResourceServiceParts } from './types.js';
-import { protocolOf, ResourceView } from './view.js';
-import type { ReaderQuery } from '../../connectors/kit/resources/partitions.js';
+import { notPurgeable } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Definition, Resource, ResourceCollection } from '../../connectors/kit/resources/resources.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { isTable } from '../../input/schemas/read.ts';
+import { countOf, deleteQueue } from '../api/queues/delete-queue.ts';
+import { Resources } from '../api/resources/resources.ts';
+import type { Json } from '../api/responses/json.ts';
+import { detailOf } from './detail.ts';
+import { listResources } from './list.ts';
+import { topologyOf } from './topology.ts';
+import type { Caller, ResourceKey, ResourceRequest, ResourceServiceParts } from './types.ts';
+import { protocolOf, ResourceView } from './view.ts';
+import type { ReaderQuery } from '../../connectors/kit/resources/partitions.ts';
 
 /** Runs a request on this node, and returns the JSON of its response. */
 export async function runRequest(

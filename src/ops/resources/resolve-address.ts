@@ -1,8 +1,8 @@
-import { globMatcher } from '../../base/glob.js';
-import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Broker } from '../../core/broker-api.js';
-import { CHANNEL_NAME_BYTES_MAX, type ChannelName } from '../../core/channel-name.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { CHANNEL_NAME_BYTES_MAX, type ChannelName } from '../../core/channel-name.ts';
 
 /** What a user means by `text`, which is a channel name, a pattern, or an address in any protocol's own spelling. */
 export function resolveAddress(

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { nextTurn } from '../../base/turn.js';
-import { BrokerError } from '../../core/errors.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
-import { ResourceService } from './resource-service.js';
-import type { ResourceServiceParts } from './types.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
+import { ResourceService } from './resource-service.ts';
+import type { ResourceServiceParts } from './types.ts';
 
 /** A read on a node that does not lead the controller, five seconds after it began. It fails if it runs on that node. */
 async function slowRead() {

@@ -1,10 +1,10 @@
-import { realTime } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import type { Caller, ResourceServiceParts } from './types.js';
-import type { ServedBy } from '../../core/ports/services.js';
-import { RESOURCES, type AdminRequest } from './services.js';
-import { UNKNOWN_HOST } from '../../core/access/resource.js';
+import { realTime } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { ON_CONTROLLER } from '../../core/ports/placement.ts';
+import type { Caller, ResourceServiceParts } from './types.ts';
+import type { ServedBy } from '../../core/ports/services.ts';
+import { RESOURCES, type AdminRequest } from './services.ts';
+import { UNKNOWN_HOST } from '../../core/access/resource.ts';
 
 const READS: ReadonlySet<AdminRequest['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 /** How long a read waits for the controller to have a leader. That leader may take longer to answer. */
@@ -58,11 +58,11 @@ export class ResourceService {
       );
     }
     if (request.do === 'publish') {
-      const { runPublish } = await import('../messages/publish.js');
+      const { runPublish } = await import('../messages/publish.ts');
       const client = this.#parts.gate.clientOf(caller.clientId, caller.origin);
       return runPublish(this.#parts, { client, senderId: caller.senderId }, request);
     }
-    const { runRequest } = await import('./requests.js');
+    const { runRequest } = await import('./requests.ts');
     return runRequest(this.#parts, caller, request);
   }
 }

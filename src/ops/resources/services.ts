@@ -1,8 +1,8 @@
-import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.js';
-import { json, TEXT, type Codec } from '../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../core/ports/services.js';
-import type { PublishCall } from '../messages/publish.js';
-import type { Caller, ResourceRequest } from './types.js';
+import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.ts';
+import { json, TEXT, type Codec } from '../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../core/ports/services.ts';
+import type { PublishCall } from '../messages/publish.ts';
+import type { Caller, ResourceRequest } from './types.ts';
 
 /** A step of `polymq migrate`. The route has checked that the caller is an administrator. */
 interface MigrationCall {

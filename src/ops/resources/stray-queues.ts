@@ -1,7 +1,7 @@
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { ConnectorResources, Resource } from '../../connectors/kit/resources/resources.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { ConnectorResources, Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 
 export const STRAY_QUEUE = 'stray-queue';
 const TYPE = 'stray queue';

@@ -1,14 +1,14 @@
-import { containsIgnoringCase } from '../../base/text-search.js';
-import { inSlices } from '../../base/slices.js';
-import { showsChannel } from '../../connectors/kit/resources/resource-manager.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Json } from '../api/responses/json.js';
-import { WATCHED } from '../problems/codes.js';
-import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.js';
-import { Problems } from './problems.js';
-import { Ranking } from './ranking.js';
-import type { TopologyQuery } from './types.js';
-import { matches, protocolOf, routingOf, shownRole, type ResourceStats, type ResourceView } from './view.js';
+import { containsIgnoringCase } from '../../base/text-search.ts';
+import { inSlices } from '../../base/slices.ts';
+import { showsChannel } from '../../connectors/kit/resources/resource-manager.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Json } from '../api/responses/json.ts';
+import { WATCHED } from '../problems/codes.ts';
+import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.ts';
+import { Problems } from './problems.ts';
+import { Ranking } from './ranking.ts';
+import type { TopologyQuery } from './types.ts';
+import { matches, protocolOf, routingOf, shownRole, type ResourceStats, type ResourceView } from './view.ts';
 
 /** Most edges in a response. */
 const EDGES_MAX = 10_000;

@@ -1,14 +1,14 @@
-import type { Clock } from '../../base/clock.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Definition } from '../../connectors/kit/resources/resources.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { Placement } from '../../core/ports/placement.js';
-import type { MessageGroups } from '../groups/message-groups.js';
-import type { ClusterHistory } from '../history/cluster-history.js';
-import type { ClusterFindings } from '../problems/monitor.js';
-import type { ProtocolCatalog } from '../protocols.js';
-import type { Origin } from '../../core/access/resource.js';
+import type { Clock } from '../../base/clock.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Definition } from '../../connectors/kit/resources/resources.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { Placement } from '../../core/ports/placement.ts';
+import type { MessageGroups } from '../groups/message-groups.ts';
+import type { ClusterHistory } from '../history/cluster-history.ts';
+import type { ClusterFindings } from '../problems/monitor.ts';
+import type { ProtocolCatalog } from '../protocols.ts';
+import type { Origin } from '../../core/access/resource.ts';
 
 export interface ResourceServiceParts {
   /** Without access checks. */

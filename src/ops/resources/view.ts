@@ -1,24 +1,24 @@
-import { inSlices } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import { pauseReason } from '../../connectors/kit/delivery/run-as-user.js';
-import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
-import { lagOf, type ReaderOffset } from '../../connectors/kit/resources/partitions.js';
+import { inSlices } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { pauseReason } from '../../connectors/kit/delivery/run-as-user.ts';
+import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.ts';
+import { lagOf, type ReaderOffset } from '../../connectors/kit/resources/partitions.ts';
 import {
   isVisible,
   showsChannel,
   type ResourceManager,
-} from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { QueueStats } from '../../core/queue-stats-types.js';
-import { blockedOf } from '../groups/message-groups.js';
-import type { GroupFacts } from '../services.js';
-import type { Rates } from '../history/series.js';
-import type { Json } from '../api/responses/json.js';
-import { aliasResources } from './aliases.js';
-import { STRAY_QUEUE, strayQueues } from './stray-queues.js';
-import type { Caller, ResourceServiceParts } from './types.js';
+} from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { QueueStats } from '../../core/queue-stats-types.ts';
+import { blockedOf } from '../groups/message-groups.ts';
+import type { GroupFacts } from '../services.ts';
+import type { Rates } from '../history/series.ts';
+import type { Json } from '../api/responses/json.ts';
+import { aliasResources } from './aliases.ts';
+import { STRAY_QUEUE, strayQueues } from './stray-queues.ts';
+import type { Caller, ResourceServiceParts } from './types.ts';
 
 /** Resources that are read before the event loop gets a turn. */
 const RESOURCES_PER_TURN = 500;

@@ -1,10 +1,10 @@
-import type { ReachedQueue } from '../../connectors/kit/portable/writer.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { contentOf, hasLengthLimit, roomIn } from '../../core/queue-state.js';
-import type { Room } from '../../core/queue/state/room.js';
+import type { ReachedQueue } from '../../connectors/kit/portable/writer.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { contentOf, hasLengthLimit, roomIn } from '../../core/queue-state.ts';
+import type { Room } from '../../core/queue/state/room.ts';
 
 interface Amount {
   messages: number;

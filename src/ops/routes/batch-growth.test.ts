@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { BodyBudget } from '../../base/body-budget.js';
-import { ManualClock } from '../../base/clock.js';
-import { BatchMemory } from './batch-memory.js';
+import { BodyBudget } from '../../base/body-budget.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { BatchMemory } from './batch-memory.ts';
 
 it('counts the growth of all batches together, and admits no new batch until it is released', () => {
   const budget = new BodyBudget(4e6, new ManualClock());

@@ -1,6 +1,6 @@
-import type { BodyBudget } from '../../base/body-budget.js';
-import type { StoredMessage } from '../../core/message.js';
-import { BATCH } from './endpoints.js';
+import type { BodyBudget } from '../../base/body-budget.ts';
+import type { StoredMessage } from '../../core/message.ts';
+import { BATCH } from './endpoints.ts';
 
 /** The part of the memory for requests that the batches of all routes can take. */
 const ROUTES_PART = 1 / 4;

@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isReserved } from '../../connectors/kit/channel-prefixes.js';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
-import { nameOf as userNameOf } from '../../core/access/principal.js';
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Requirement } from '../../core/access/resource.js';
-import { BrokerError } from '../../core/errors.js';
+import { isReserved } from '../../connectors/kit/channel-prefixes.ts';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import { nameOf as userNameOf } from '../../core/access/principal.ts';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Requirement } from '../../core/access/resource.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   ROUTE_DECODING,
   ROUTE_OPTIONS,
   ROUTE_STANDARD_JSON,
   useStoreFeature,
-} from '../../core/ports/store-features.js';
-import type { RouteDefinition } from './definition.js';
-import { secondRoute } from './local-source.js';
+} from '../../core/ports/store-features.ts';
+import type { RouteDefinition } from './definition.ts';
+import { secondRoute } from './local-source.ts';
 import {
   findEndpoint,
   isReadDirectly,
@@ -23,19 +23,19 @@ import {
   sourceName,
   targetName,
   type EndpointName,
-} from './names.js';
-import type { RouteParts } from './parts.js';
-import { deadLetterQueueOf, findRoute, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.js';
-import type { RunningRoutes } from './running-routes.js';
-import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.js';
-import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.js';
-import { compileFilter } from './filter.js';
-import { usesKey } from './key-template.js';
-import type { Change } from '../../core/registry/types.js';
-import { routesFrom } from '../../core/queue-state.js';
-import type { Broker } from '../../core/broker-api.js';
-import { BATCH } from './endpoints.js';
-import { ownerOf } from '../../core/access/owner.js';
+} from './names.ts';
+import type { RouteParts } from './parts.ts';
+import { deadLetterQueueOf, findRoute, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.ts';
+import type { RunningRoutes } from './running-routes.ts';
+import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.ts';
+import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.ts';
+import { compileFilter } from './filter.ts';
+import { usesKey } from './key-template.ts';
+import type { Change } from '../../core/registry/types.ts';
+import { routesFrom } from '../../core/queue-state.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { BATCH } from './endpoints.ts';
+import { ownerOf } from '../../core/access/owner.ts';
 
 const ROUTES_MAX = 1_000;
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { declarationsSetting } from '../../input/schemas/settings.js';
-import { filledText, structure, tableOf, textLike } from '../../input/schemas/shapes.js';
-import { channelNameProblem } from '../../core/channel-name.js';
+import { declarationsSetting } from '../../input/schemas/settings.ts';
+import { filledText, structure, tableOf, textLike } from '../../input/schemas/shapes.ts';
+import { channelNameProblem } from '../../core/channel-name.ts';
 
 /** The most characters in a key or in a value of a filter. */
 const TEXT_CHARS_MAX = 1_024;

@@ -1,17 +1,17 @@
 // The option `encode`. docs/reference/routes.md describes the format, so that receivers can decode it too.
 import { crc32 } from 'node:zlib';
 import * as v from 'valibot';
-import { readBodyObject } from '../../base/body-json.js';
-import { bufferOf } from '../../base/bytes.js';
-import { ADDED } from '../../connectors/kit/portable/additions.js';
+import { readBodyObject } from '../../base/body-json.ts';
+import { bufferOf } from '../../base/bytes.ts';
+import { ADDED } from '../../connectors/kit/portable/additions.ts';
 import {
   attributeTags,
   NO_BODY,
   type Attribute,
   type PortableMessage,
-} from '../../connectors/kit/portable/message.js';
-import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
-import { attributeList } from './note.js';
+} from '../../connectors/kit/portable/message.ts';
+import type { PortableWriter } from '../../connectors/kit/portable/writer.ts';
+import { attributeList } from './note.ts';
 
 /** Stands for an empty body. */
 const EMPTY = '=';

@@ -1,8 +1,8 @@
-import type { PortableMessage } from '../../connectors/kit/portable/message.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { StoredMessage } from '../../core/message.js';
-import type { Removal, SendOutcome } from '../../core/queue-types.js';
-import type { MoveSource } from '../../connectors/kit/delivery/move.js';
+import type { PortableMessage } from '../../connectors/kit/portable/message.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { StoredMessage } from '../../core/message.ts';
+import type { Removal, SendOutcome } from '../../core/queue-types.ts';
+import type { MoveSource } from '../../connectors/kit/delivery/move.ts';
 
 /** A batch has at most this many messages, and this many bytes unless it has only one. */
 export const BATCH = { messagesMax: 1_000, bytesMax: 2 * 1024 * 1024 } as const;

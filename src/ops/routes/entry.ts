@@ -1,11 +1,11 @@
-import type { Copies } from '../../connectors/kit/portable/writer.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { OutgoingMessage } from '../../core/message.js';
-import type { SendOutcome } from '../../core/queue-types.js';
-import type { RouteBatch } from './endpoints.js';
-import type { Step } from './planner.js';
-import { move, requireStored } from '../../connectors/kit/delivery/move.js';
+import type { Copies } from '../../connectors/kit/portable/writer.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import type { SendOutcome } from '../../core/queue-types.ts';
+import type { RouteBatch } from './endpoints.ts';
+import type { Step } from './planner.ts';
+import { move, requireStored } from '../../connectors/kit/delivery/move.ts';
 
 /** An entry takes no further message once it has this much. */
 const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { compileFilter } from './filter.js';
+import { compileFilter } from './filter.ts';
 
 it.each([
   ['eu', true],

@@ -1,14 +1,14 @@
-import { globMatcher } from '../../base/glob.js';
-import type { Steps } from '../../base/slices.js';
-import type { RouteFilter } from './definition.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { Steps } from '../../base/slices.ts';
+import type { RouteFilter } from './definition.ts';
 import {
   formatBytes,
   NO_BODY,
   type Attribute,
   type PortableMessage,
-} from '../../connectors/kit/portable/message.js';
-import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-endpoints.js';
-import { BrokerError } from '../../core/errors.js';
+} from '../../connectors/kit/portable/message.ts';
+import type { FilterVerdict, PatternCompiler } from '../../connectors/kit/resources/route-endpoints.ts';
+import { BrokerError } from '../../core/errors.ts';
 
 /** The characters of a message's value that a reason quotes. */
 const QUOTED_CHARS_MAX = 100;

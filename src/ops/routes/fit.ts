@@ -1,17 +1,17 @@
 // Fits a message to a target. What the target has no field for becomes an attribute, or is left out if there is no room for that.
-import { ADDED, Additions } from '../../connectors/kit/portable/additions.js';
+import { ADDED, Additions } from '../../connectors/kit/portable/additions.ts';
 import {
   PROPERTY_NAMES,
   type Attribute,
   type PortableMessage,
   type PropertyName,
-} from '../../connectors/kit/portable/message.js';
-import type { PortableWriter } from '../../connectors/kit/portable/writer.js';
-import type { RouteDefinition } from './definition.js';
-import { encodeRefused } from './encoding.js';
-import type { Taken } from './endpoints.js';
-import { replaceKey } from './key-template.js';
-import { writeNote } from './note.js';
+} from '../../connectors/kit/portable/message.ts';
+import type { PortableWriter } from '../../connectors/kit/portable/writer.ts';
+import type { RouteDefinition } from './definition.ts';
+import { encodeRefused } from './encoding.ts';
+import type { Taken } from './endpoints.ts';
+import { replaceKey } from './key-template.ts';
+import { writeNote } from './note.ts';
 
 export interface Fitting {
   readonly definition: RouteDefinition & { readonly name: string };

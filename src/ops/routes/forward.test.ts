@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { openBroker } from '../../core/broker.js';
-import { channelName } from '../../core/channel-name.js';
-import { BrokerError, TooLarge } from '../../core/errors.js';
-import { createMemoryJournal } from '../../journal/memory/index.js';
-import { isPermanent } from './forward.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { openBroker } from '../../core/broker.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { BrokerError, TooLarge } from '../../core/errors.ts';
+import { createMemoryJournal } from '../../journal/memory/index.ts';
+import { isPermanent } from './forward.ts';
 
 it('gives up on a message that the core finds too large, however the error is worded', async () => {
   const broker = await openBroker({

@@ -1,12 +1,12 @@
-import { BrokerError } from '../../core/errors.js';
-import { Admission } from './admission.js';
-import type { Growth } from './batch-memory.js';
-import type { Result, RouteBatch } from './endpoints.js';
-import { Entry, type Tolerance } from './entry.js';
-import type { OpenTarget } from './local-target.js';
-import type { RouteParts } from './parts.js';
-import { Planner, type Step } from './planner.js';
-import type { RouteRecord } from './records.js';
+import { BrokerError } from '../../core/errors.ts';
+import { Admission } from './admission.ts';
+import type { Growth } from './batch-memory.ts';
+import type { Result, RouteBatch } from './endpoints.ts';
+import { Entry, type Tolerance } from './entry.ts';
+import type { OpenTarget } from './local-target.ts';
+import type { RouteParts } from './parts.ts';
+import { Planner, type Step } from './planner.ts';
+import type { RouteRecord } from './records.ts';
 
 const FORBIDDEN: Result = { event: 'filtered', reason: "the route's owner may not read its topic" };
 

@@ -1,18 +1,18 @@
-import type { Connector, MetricFamily } from '../../connectors/kit/connector.js';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import { BrokerError } from '../../core/errors.js';
-import type { WaitingRoute } from '../trace/route-waits.js';
-import type { RouteDefinition } from './definition.js';
-import type { RouteParts } from './parts.js';
-import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.js';
-import type { RunningRoutes, Tally } from './running-routes.js';
-import type { BodyBudget } from '../../base/body-budget.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { deferred } from '../../base/deferred.js';
-import { ON_CONTROLLER } from '../../core/ports/placement.js';
-import { ROUTES, ROUTES_DECLARED } from '../services.js';
-import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.js';
+import type { Connector, MetricFamily } from '../../connectors/kit/connector.ts';
+import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { WaitingRoute } from '../trace/route-waits.ts';
+import type { RouteDefinition } from './definition.ts';
+import type { RouteParts } from './parts.ts';
+import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.ts';
+import type { RunningRoutes, Tally } from './running-routes.ts';
+import type { BodyBudget } from '../../base/body-budget.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { deferred } from '../../base/deferred.ts';
+import { ON_CONTROLLER } from '../../core/ports/placement.ts';
+import { ROUTES, ROUTES_DECLARED } from '../services.ts';
+import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.ts';
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
   /** The memory for requests, from which batches take theirs. */
@@ -81,7 +81,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       (kind) => (this.#parts?.broker.registry.count(kind) ?? 0) > 0,
     );
     if (this.#declared.length === 0 && !isStored) return;
-    const [{ declareRoutes }, running] = await Promise.all([import('./changes.js'), this.load()]);
+    const [{ declareRoutes }, running] = await Promise.all([import('./changes.ts'), this.load()]);
     // No route may run by its old definition while the others are being stored.
     await running.pause();
     await declareRoutes(running.parts, this.#declared, this.#applyDeclarations);
@@ -123,17 +123,17 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
 
   async metrics(): Promise<readonly MetricFamily[]> {
     const { running } = this;
-    return running === undefined ? [] : (await import('./metrics.js')).routeMetrics(running);
+    return running === undefined ? [] : (await import('./metrics.ts')).routeMetrics(running);
   }
 
   async #load(): Promise<RunningRoutes> {
     const parts = this.#parts;
     if (parts === undefined) throw notStarted();
     const [{ RunningRoutes }, { BatchMemory }, manager, shared] = await Promise.all([
-      import('./running-routes.js'),
-      import('./batch-memory.js'),
+      import('./running-routes.ts'),
+      import('./batch-memory.ts'),
       parts.openResources(),
-      parts.placement.isPartitioned ? import('./route-sharing.js') : undefined,
+      parts.placement.isPartitioned ? import('./route-sharing.ts') : undefined,
       this.#stopped,
     ]);
     const compilePattern = await manager.patterns?.();

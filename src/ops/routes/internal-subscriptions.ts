@@ -1,18 +1,18 @@
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { InternalSubscription } from '../../connectors/kit/resources/route-endpoints.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Change } from '../../core/registry/types.js';
-import type { RouteParts } from './parts.js';
-import { INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.js';
-import type { QueueSettings } from '../../core/queue-types.js';
-import { BATCH } from './endpoints.js';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { InternalSubscription } from '../../connectors/kit/resources/route-endpoints.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Change } from '../../core/registry/types.ts';
+import type { RouteParts } from './parts.ts';
+import { INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.ts';
+import type { QueueSettings } from '../../core/queue-types.ts';
+import { BATCH } from './endpoints.ts';
 import {
   newInternalSubscription,
   internalSubscriptionsOfRoute,
   type InternalSubscriptionRecord,
-} from '../../connectors/kit/resources/route-records.js';
-import { findEndpoint, type EndpointName } from './names.js';
-import { isEmpty } from '../../core/queue-state.js';
+} from '../../connectors/kit/resources/route-records.ts';
+import { findEndpoint, type EndpointName } from './names.ts';
+import { isEmpty } from '../../core/queue-state.ts';
 
 export interface Subscribed extends Pick<InternalSubscriptionRecord, 'kind' | 'source' | 'endedAt'> {
   readonly queue: Resource;

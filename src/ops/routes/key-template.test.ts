@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { fillKey, replaceKey } from './key-template.js';
+import { fillKey, replaceKey } from './key-template.ts';
 
 it('leaves a binary or absent key as it is if the template is only a placeholder', () => {
   const binary = Buffer.of(255, 255, 255);

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { BrokerError } from '../../core/errors.js';
-import { formatBytes, NO_BODY } from '../../connectors/kit/portable/message.js';
+import { BrokerError } from '../../core/errors.ts';
+import { formatBytes, NO_BODY } from '../../connectors/kit/portable/message.ts';
 
 const PLACEHOLDER = /\{key(-dots|-slashes)?\}/g;
 /** A template can repeat a long key 200 times. */

@@ -1,29 +1,29 @@
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import { nameOf } from '../../core/access/principal.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { RouteBatch, RouteSource, Taken } from './endpoints.js';
-import { LogReader } from './log-reader.js';
-import type { Reading } from './message.js';
-import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.js';
-import type { RouteParts } from './parts.js';
-import { QueueReader } from './queue-reader.js';
-import { routeLabel, type RouteRecord } from './records.js';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
+import { nameOf } from '../../core/access/principal.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { RouteBatch, RouteSource, Taken } from './endpoints.ts';
+import { LogReader } from './log-reader.ts';
+import type { Reading } from './message.ts';
+import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.ts';
+import type { RouteParts } from './parts.ts';
+import { QueueReader } from './queue-reader.ts';
+import { routeLabel, type RouteRecord } from './records.ts';
 import {
   followInternalSubscriptions,
   storeBuiltIn,
   internalSubscriptionNames,
   internalSubscriptionOf,
   type Subscribed,
-} from './internal-subscriptions.js';
-import { readPlain } from '../../connectors/kit/portable/message.js';
-import type { InternalSubscription } from '../../connectors/kit/resources/route-endpoints.js';
-import { realTime, type Timer } from '../../base/clock.js';
-import type { NameWatch } from './name-watch.js';
-import type { Readers } from './readers.js';
-import type { ResolvedEndpoints } from './resolved-endpoints.js';
-import { choosePlace } from './place.js';
+} from './internal-subscriptions.ts';
+import { readPlain } from '../../connectors/kit/portable/message.ts';
+import type { InternalSubscription } from '../../connectors/kit/resources/route-endpoints.ts';
+import { realTime, type Timer } from '../../base/clock.ts';
+import type { NameWatch } from './name-watch.ts';
+import type { Readers } from './readers.ts';
+import type { ResolvedEndpoints } from './resolved-endpoints.ts';
+import { choosePlace } from './place.ts';
 
 /** The wait before a route tries a failed change again, or repairs an internal subscription whose deletion may be the first step of its source's. */
 export const RETRY_MS = 500;

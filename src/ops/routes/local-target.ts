@@ -1,13 +1,13 @@
-import { plainWriter } from '../../connectors/kit/portable/writer.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { BrokerError } from '../../core/errors.js';
-import { routingOf } from '../resources/view.js';
-import type { Fitting } from './fit.js';
-import { fillKey, usesKey } from './key-template.js';
-import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.js';
-import type { RouteParts } from './parts.js';
-import { routeLabel } from './records.js';
-import type { ResolvedEndpoints } from './resolved-endpoints.js';
+import { plainWriter } from '../../connectors/kit/portable/writer.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { routingOf } from '../resources/view.ts';
+import type { Fitting } from './fit.ts';
+import { fillKey, usesKey } from './key-template.ts';
+import { clientOf, isReadDirectly, requireEndpoint, requirementOf } from './names.ts';
+import type { RouteParts } from './parts.ts';
+import { routeLabel } from './records.ts';
+import type { ResolvedEndpoints } from './resolved-endpoints.ts';
 
 /** A target during one batch. */
 export interface OpenTarget extends Fitting {

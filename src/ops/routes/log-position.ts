@@ -1,15 +1,15 @@
-import { realTime } from '../../base/clock.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
+import { realTime } from '../../base/clock.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
 import {
   FORGET_POSITION,
   type LogEvent,
   type LogSubscription,
   type StartPosition,
-} from '../../core/log-types.js';
-import { estimateBatch } from './batch-memory.js';
-import type { RouteParts } from './parts.js';
-import { positionName, startTimeOf, type RouteRecord } from './records.js';
+} from '../../core/log-types.ts';
+import { estimateBatch } from './batch-memory.ts';
+import type { RouteParts } from './parts.ts';
+import { positionName, startTimeOf, type RouteRecord } from './records.ts';
 
 /** How long memory stays reserved for an event from another node, which may have only transaction markers left. */
 const PROBE_MS = 250;

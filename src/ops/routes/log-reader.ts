@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { measureBatch, type Reservation } from './batch-memory.js';
-import { LogPosition } from './log-position.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { measureBatch, type Reservation } from './batch-memory.ts';
+import { LogPosition } from './log-position.ts';
 import {
   BATCH,
   type Result,
@@ -10,11 +10,11 @@ import {
   type Store,
   type Stored,
   type Taken,
-} from './endpoints.js';
-import { readTaken, tracedAs, type Reading } from './message.js';
-import { positionName, routeLabel, type RouteRecord } from './records.js';
-import type { SendOutcome } from '../../core/queue-types.js';
-import { nextTurn } from '../../base/turn.js';
+} from './endpoints.ts';
+import { readTaken, tracedAs, type Reading } from './message.ts';
+import { positionName, routeLabel, type RouteRecord } from './records.ts';
+import type { SendOutcome } from '../../core/queue-types.ts';
+import { nextTurn } from '../../base/turn.ts';
 
 interface Partition {
   readonly position: LogPosition;

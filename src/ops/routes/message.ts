@@ -1,22 +1,22 @@
 // Reads a message, and puts back what earlier routes have moved into its attributes and its note.
-import { hashKey } from '../../connectors/kit/portable/writer.js';
-import { ADDED, ADDED_PREFIX } from '../../connectors/kit/portable/additions.js';
+import { hashKey } from '../../connectors/kit/portable/writer.ts';
+import { ADDED, ADDED_PREFIX } from '../../connectors/kit/portable/additions.ts';
 import {
   attributeTags,
   formatBytes,
   PROPERTY_NAMES,
   type PortableMessage,
-} from '../../connectors/kit/portable/message.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { PortableReader } from '../../connectors/kit/resources/route-endpoints.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { Tags, StoredMessage } from '../../core/message.js';
-import { decodeRefused } from './encoding.js';
-import { HOPS_MAX, type Stored, type Taken } from './endpoints.js';
-import { readNote, type Note } from './note.js';
-import type { RouteParts } from './parts.js';
-import { isDeadLetterQueue } from './records.js';
-import { BODY_JSON_LIMITS } from '../../base/body-json.js';
+} from '../../connectors/kit/portable/message.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { PortableReader } from '../../connectors/kit/resources/route-endpoints.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { Tags, StoredMessage } from '../../core/message.ts';
+import { decodeRefused } from './encoding.ts';
+import { HOPS_MAX, type Stored, type Taken } from './endpoints.ts';
+import { readNote, type Note } from './note.ts';
+import type { RouteParts } from './parts.ts';
+import { isDeadLetterQueue } from './records.ts';
+import { BODY_JSON_LIMITS } from '../../base/body-json.ts';
 
 /** Attributes become JSON in a note or an envelope, where one control character takes six. */
 const HEAD_BYTES_MAX = Math.floor(BODY_JSON_LIMITS.charsMax / 8);

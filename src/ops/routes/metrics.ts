@@ -1,5 +1,5 @@
-import type { MetricFamily } from '../../connectors/kit/connector.js';
-import type { RunningRoutes } from './running-routes.js';
+import type { MetricFamily } from '../../connectors/kit/connector.ts';
+import type { RunningRoutes } from './running-routes.ts';
 
 /** A node counts what it has done itself, and has the gauges of the routes that it runs. */
 export async function routeMetrics({ all, parts, tallies }: RunningRoutes): Promise<readonly MetricFamily[]> {

@@ -1,5 +1,5 @@
-import { CHANNEL_NAMES } from '../../core/registry/types.js';
-import type { RouteParts } from './parts.js';
+import { CHANNEL_NAMES } from '../../core/registry/types.ts';
+import type { RouteParts } from './parts.ts';
 
 type Listener = () => void;
 

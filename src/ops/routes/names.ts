@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
-import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
-import { nameOf as userNameOf } from '../../core/access/principal.js';
-import { labelOf } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.js';
-import { OpenGate, type Client } from '../../core/access/gatekeeper.js';
-import { NO_HOST, type Access, type Requirement } from '../../core/access/resource.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { RouteDefinition } from './definition.js';
-import type { RouteParts } from './parts.js';
-import type { RouteRecord } from './records.js';
-import { resolvedKind, sourceKindOf } from '../../connectors/kit/resources/route-records.js';
-import { clientOfOwner, isFormerUser } from '../../core/access/owner.js';
+import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
+import { nameOf as userNameOf } from '../../core/access/principal.ts';
+import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
+import { OpenGate, type Client } from '../../core/access/gatekeeper.ts';
+import { NO_HOST, type Access, type Requirement } from '../../core/access/resource.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { RouteDefinition } from './definition.ts';
+import type { RouteParts } from './parts.ts';
+import type { RouteRecord } from './records.ts';
+import { resolvedKind, sourceKindOf } from '../../connectors/kit/resources/route-records.ts';
+import { clientOfOwner, isFormerUser } from '../../core/access/owner.ts';
 
 /** The characters of each end in a route's default name. */
 const END_CHARS_MAX = 56;

@@ -1,7 +1,7 @@
 // What one route tells the next one about a message. It is stored as the message's note, so later releases must be able to read it.
 import * as v from 'valibot';
-import { tryParseJson } from '../../base/json.js';
-import { PROPERTY_NAMES, type PortableMessage } from '../../connectors/kit/portable/message.js';
+import { tryParseJson } from '../../base/json.ts';
+import { PROPERTY_NAMES, type PortableMessage } from '../../connectors/kit/portable/message.ts';
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 

@@ -1,13 +1,13 @@
-import type { Clock } from '../../base/clock.js';
-import type { IdSource } from '../../base/ids.js';
-import type { Log } from '../../base/log.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { PatternCompiler } from '../../connectors/kit/resources/route-endpoints.js';
-import type { BatchMemory } from './batch-memory.js';
-import type { Placement } from '../../core/ports/placement.js';
+import type { Clock } from '../../base/clock.ts';
+import type { IdSource } from '../../base/ids.ts';
+import type { Log } from '../../base/log.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { PatternCompiler } from '../../connectors/kit/resources/route-endpoints.ts';
+import type { BatchMemory } from './batch-memory.ts';
+import type { Placement } from '../../core/ports/placement.ts';
 
 /** What running routes work with. */
 export interface RouteParts {

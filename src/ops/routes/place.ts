@@ -1,10 +1,10 @@
 // Where a route runs in a cluster. See docs/adr/0085-work-runs-at-its-source.md.
-import type { ChannelName } from '../../core/channel-name.js';
-import { hasLengthLimit } from '../../core/queue-state.js';
-import { findEndpoint, sourceName, targetName } from './names.js';
-import type { RouteParts } from './parts.js';
-import type { RouteRecord, RoutePlace } from './records.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { hasLengthLimit } from '../../core/queue-state.ts';
+import { findEndpoint, sourceName, targetName } from './names.ts';
+import type { RouteParts } from './parts.ts';
+import type { RouteRecord, RoutePlace } from './records.ts';
+import { ON_CONTROLLER, type RoutingTarget } from '../../core/ports/placement.ts';
 
 interface Source {
   readonly channels: readonly ChannelName[];

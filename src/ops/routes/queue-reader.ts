@@ -1,8 +1,8 @@
-import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.js';
-import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './endpoints.js';
-import { readTaken, type Reading } from './message.js';
-import { estimateBatch, measureBatch, type Reservation } from './batch-memory.js';
-import { requeue } from '../../core/lease-ends.js';
+import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.ts';
+import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './endpoints.ts';
+import { readTaken, type Reading } from './message.ts';
+import { estimateBatch, measureBatch, type Reservation } from './batch-memory.ts';
+import { requeue } from '../../core/lease-ends.ts';
 
 /** The wait of one receive. It is in message time, so a short one would make a long jump of the test clock slow. */
 const WAIT_MS = 24 * 3_600_000;

@@ -1,6 +1,6 @@
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { storageKey, type Lookup } from './names.js';
-import type { RouteRecord } from './records.js';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { storageKey, type Lookup } from './names.ts';
+import type { RouteRecord } from './records.ts';
 
 interface Reader {
   readonly record: RouteRecord;

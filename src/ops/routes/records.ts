@@ -1,13 +1,13 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { RouteDefinition } from './definition.js';
-import type { StoredRoute } from '../../connectors/kit/resources/route-records.js';
-import { ROUTE_KIND } from '../../core/queue-state.js';
-import type { RegistryIndex, RegistryView } from '../../core/registry/types.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { RouteDefinition } from './definition.ts';
+import type { StoredRoute } from '../../connectors/kit/resources/route-records.ts';
+import { ROUTE_KIND } from '../../core/queue-state.ts';
+import type { RegistryIndex, RegistryView } from '../../core/registry/types.ts';
 
 /** The kind of a route in the admin API. */
 export const ROUTE = 'route';
 export { ROUTE_KIND };
-export { INTERNAL_SUBSCRIPTION_KIND } from '../../connectors/kit/resources/route-records.js';
+export { INTERNAL_SUBSCRIPTION_KIND } from '../../connectors/kit/resources/route-records.ts';
 
 export const ROUTE_LABEL_PREFIX = 'route ';
 

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { resolvedKind, type ResolvedEndpoint } from '../../connectors/kit/resources/route-records.js';
-import { findEndpoint, isReadDirectly, sourceName, targetName, type EndpointName } from './names.js';
-import type { RouteParts } from './parts.js';
-import { ROUTE_KIND, type RouteRecord, type RoutePlace } from './records.js';
+import { NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { resolvedKind, type ResolvedEndpoint } from '../../connectors/kit/resources/route-records.ts';
+import { findEndpoint, isReadDirectly, sourceName, targetName, type EndpointName } from './names.ts';
+import type { RouteParts } from './parts.ts';
+import { ROUTE_KIND, type RouteRecord, type RoutePlace } from './records.ts';
 
 /** The two ends of a running route. Each keeps the kind of the first resource that has had its name. */
 export class ResolvedEndpoints {

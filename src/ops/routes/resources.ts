@@ -5,7 +5,7 @@ import {
   KEY_FIELD,
   NATIVE_KINDS,
   type DefinitionField,
-} from '../../connectors/kit/resources/resource-kinds.js';
+} from '../../connectors/kit/resources/resource-kinds.ts';
 import {
   linkTo,
   registryCollection,
@@ -13,17 +13,17 @@ import {
   type Resource,
   type ResourceLink,
   type ResourceOperations,
-} from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import { BrokerError } from '../../core/errors.js';
-import { routeChanges } from './definition.js';
-import { filterText } from './filter.js';
-import type { RouteHost } from './host.js';
-import { linkToEnd, nameOf, sourceName, targetName, type EndpointName, type Lookup } from './names.js';
-import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.js';
-import { retryOnConflict } from '../../core/registry/conflicts.js';
-import { BY_SOURCE } from '../../core/queue-state.js';
-import type { RegistryEntry, RegistryIndex } from '../../core/registry/types.js';
+} from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { routeChanges } from './definition.ts';
+import { filterText } from './filter.ts';
+import type { RouteHost } from './host.ts';
+import { linkToEnd, nameOf, sourceName, targetName, type EndpointName, type Lookup } from './names.ts';
+import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.ts';
+import { retryOnConflict } from '../../core/registry/conflicts.ts';
+import { BY_SOURCE } from '../../core/queue-state.ts';
+import type { RegistryEntry, RegistryIndex } from '../../core/registry/types.ts';
 
 const FIELDS: readonly DefinitionField[] = [
   field('name', 'text', 'Letters, digits, _, . and -. Default: made from the source and the target.', {
@@ -160,7 +160,7 @@ function operationsOf(
   { broker }: Lookup,
   host: RouteHost,
 ): ResourceOperations<v.InferOutput<typeof routeChanges>> {
-  const load = () => Promise.all([import('./changes.js'), host.load()]);
+  const load = () => Promise.all([import('./changes.ts'), host.load()]);
   const stored = (name: string): RouteRecord | undefined =>
     broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value;
   return {

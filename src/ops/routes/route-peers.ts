@@ -1,8 +1,8 @@
-import { realTime, type Clock } from '../../base/clock.js';
-import { realSleep } from '../../base/within.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import { ROUTES } from '../services.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import { realSleep } from '../../base/within.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import { ROUTES } from '../services.ts';
 
 /** How often, and how many times, the other nodes are asked about a route that is moving. */
 const POLL = { ms: 25, max: 80 } as const;

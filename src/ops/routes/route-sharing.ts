@@ -1,13 +1,13 @@
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { WaitingRoute } from '../trace/route-waits.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import { findEndpoint, sourceName } from './names.js';
-import type { RouteParts } from './parts.js';
-import { findRoute, ROUTE_KIND, type RouteRecord } from './records.js';
-import { RoutePeers, type RouteStatus } from './route-peers.js';
-import type { OwnRoute, OwnRoutes, Sharing } from './sharing.js';
-import { placeOf } from './place.js';
-import type { RouteCall } from '../services.js';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { WaitingRoute } from '../trace/route-waits.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import { findEndpoint, sourceName } from './names.ts';
+import type { RouteParts } from './parts.ts';
+import { findRoute, ROUTE_KIND, type RouteRecord } from './records.ts';
+import { RoutePeers, type RouteStatus } from './route-peers.ts';
+import type { OwnRoute, OwnRoutes, Sharing } from './sharing.ts';
+import { placeOf } from './place.ts';
+import type { RouteCall } from '../services.ts';
 
 const NOT_RUNNING = 'No node runs it at the moment, so its backlog is unknown. See `polymq cluster status`.';
 

@@ -1,17 +1,17 @@
-import { realTime } from '../../base/clock.js';
-import { nextTurn } from '../../base/turn.js';
-import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/delivery-loop.js';
-import { pause } from '../../connectors/kit/delivery/pause.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { BrokerError } from '../../core/errors.js';
-import { BATCH, type RouteBatch } from './endpoints.js';
-import type { LocalSource } from './local-source.js';
-import { Forwarder, type RouteCounts } from './forward.js';
-import type { LocalTarget } from './local-target.js';
-import type { RouteParts } from './parts.js';
-import type { RouteRecord } from './records.js';
-import { routingOf } from '../resources/view.js';
-import type { Lookup } from './names.js';
+import { realTime } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/delivery-loop.ts';
+import { pause } from '../../connectors/kit/delivery/pause.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { BATCH, type RouteBatch } from './endpoints.ts';
+import type { LocalSource } from './local-source.ts';
+import { Forwarder, type RouteCounts } from './forward.ts';
+import type { LocalTarget } from './local-target.ts';
+import type { RouteParts } from './parts.ts';
+import type { RouteRecord } from './records.ts';
+import { routingOf } from '../resources/view.ts';
+import type { Lookup } from './names.ts';
 
 /** The pause after a failure doubles from the first to the second. It is real time, as a full target is. */
 const PAUSE_MS = { min: 10, max: 250 } as const;

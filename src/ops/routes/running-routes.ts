@@ -1,20 +1,20 @@
-import { realTime, type Timer } from '../../base/clock.js';
-import { BrokerError } from '../../core/errors.js';
-import { LocalSource, RETRY_MS } from './local-source.js';
-import { LocalTarget } from './local-target.js';
-import type { RouteParts } from './parts.js';
-import { findRoute, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.js';
-import { Route } from './route.js';
-import { closeInternalSubscriptions } from './internal-subscriptions.js';
-import type { RouteCounts } from './forward.js';
-import type { InternalSubscriptionRecord } from '../../connectors/kit/resources/route-records.js';
-import { NameWatch } from './name-watch.js';
-import { Readers } from './readers.js';
-import { isSameRoute, ResolvedEndpoints } from './resolved-endpoints.js';
-import { localSharing, type OwnRoute, type OwnRoutes, type Sharing } from './sharing.js';
-import { Supervisor } from '../../connectors/kit/delivery/supervisor.js';
-import type { Worker } from '../../connectors/kit/delivery/worker-kind.js';
-import { placeOf } from './place.js';
+import { realTime, type Timer } from '../../base/clock.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { LocalSource, RETRY_MS } from './local-source.ts';
+import { LocalTarget } from './local-target.ts';
+import type { RouteParts } from './parts.ts';
+import { findRoute, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.ts';
+import { Route } from './route.ts';
+import { closeInternalSubscriptions } from './internal-subscriptions.ts';
+import type { RouteCounts } from './forward.ts';
+import type { InternalSubscriptionRecord } from '../../connectors/kit/resources/route-records.ts';
+import { NameWatch } from './name-watch.ts';
+import { Readers } from './readers.ts';
+import { isSameRoute, ResolvedEndpoints } from './resolved-endpoints.ts';
+import { localSharing, type OwnRoute, type OwnRoutes, type Sharing } from './sharing.ts';
+import { Supervisor } from '../../connectors/kit/delivery/supervisor.ts';
+import type { Worker } from '../../connectors/kit/delivery/worker-kind.ts';
+import { placeOf } from './place.ts';
 
 interface RunningRoute extends Worker<RouteRecord>, OwnRoute {
   /** Resolves when its internal subscription is open and it takes messages. */

@@ -1,11 +1,11 @@
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { WaitingRoute } from '../trace/route-waits.js';
-import type { LocalSource } from './local-source.js';
-import type { NameWatch } from './name-watch.js';
-import type { Readers } from './readers.js';
-import type { RouteRecord } from './records.js';
-import type { RouteCall } from '../services.js';
-import type { Route } from './route.js';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { WaitingRoute } from '../trace/route-waits.ts';
+import type { LocalSource } from './local-source.ts';
+import type { NameWatch } from './name-watch.ts';
+import type { Readers } from './readers.ts';
+import type { RouteRecord } from './records.ts';
+import type { RouteCall } from '../services.ts';
+import type { Route } from './route.ts';
 
 export interface OwnRoute {
   readonly record: RouteRecord;

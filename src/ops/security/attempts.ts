@@ -1,7 +1,7 @@
-import type { Clock } from '../../base/clock.js';
-import type { LoginAttempts } from '../../connectors/kit/access/identity.js';
-import type { Origin } from '../../core/access/resource.js';
-import type { AuditLog } from './audit.js';
+import type { Clock } from '../../base/clock.ts';
+import type { LoginAttempts } from '../../connectors/kit/access/identity.ts';
+import type { Origin } from '../../core/access/resource.ts';
+import type { AuditLog } from './audit.ts';
 
 const SLOWING = {
   freeFailures: 10,

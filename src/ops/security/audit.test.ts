@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { Attempts } from './attempts.js';
-import { AUDIT_LIMITS, AuditLog } from './audit.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { Attempts } from './attempts.ts';
+import { AUDIT_LIMITS, AuditLog } from './audit.ts';
 
 const HERE = { protocol: 'api', address: '192.0.2.1' };
 

@@ -1,9 +1,9 @@
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { Origin } from '../../core/access/resource.js';
-import type { Json } from '../api/responses/json.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { AUDIT } from '../services.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { Origin } from '../../core/access/resource.ts';
+import type { Json } from '../api/responses/json.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { AUDIT } from '../services.ts';
 
 export const AUDIT_TYPES = ['login', 'login-failed', 'denied', 'resource', 'user', 'read'] as const;
 type AuditType = (typeof AUDIT_TYPES)[number];

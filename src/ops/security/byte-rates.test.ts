@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import type { QuotaSubject } from '../../connectors/kit/quotas/quota.js';
-import { openBroker } from '../../core/broker.js';
-import { MemoryJournal } from '../../journal/memory/index.js';
-import type { QuotasConfig } from '../config/quotas.js';
-import { UserQuotas } from './quotas.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import type { QuotaSubject } from '../../connectors/kit/quotas/quota.ts';
+import { openBroker } from '../../core/broker.ts';
+import { MemoryJournal } from '../../journal/memory/index.ts';
+import type { QuotasConfig } from '../config/quotas.ts';
+import { UserQuotas } from './quotas.ts';
 
 const RATE = 1000;
 const NONE = { connections: 0, messagesPerSecond: 0, bytesPerSecond: 0, users: [], storage: [] };

@@ -1,11 +1,11 @@
-import type { Direction, QuotaSubject, RateEntry } from '../../connectors/kit/quotas/quota.js';
-import { QUOTA_KIND } from '../../core/access/resource.js';
-import type { Broker } from '../../core/broker-api.js';
-import { BrokerError } from '../../core/errors.js';
-import { retryOnConflict } from '../../core/registry/conflicts.js';
-import type { QuotasConfig } from '../config/quotas.js';
-import { StoredChanges } from './stored-changes.js';
-import { OwnedRegistry } from '../../core/registry/owned-registry.js';
+import type { Direction, QuotaSubject, RateEntry } from '../../connectors/kit/quotas/quota.ts';
+import { QUOTA_KIND } from '../../core/access/resource.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { retryOnConflict } from '../../core/registry/conflicts.ts';
+import type { QuotasConfig } from '../config/quotas.ts';
+import { StoredChanges } from './stored-changes.ts';
+import { OwnedRegistry } from '../../core/registry/owned-registry.ts';
 
 const STORED_QUOTAS_MAX = 10_000;
 

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { CertificateExpiry } from './certificate-expiry.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { CertificateExpiry } from './certificate-expiry.ts';
 
 const DAY_MS = 86_400_000;
 

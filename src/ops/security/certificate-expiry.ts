@@ -1,8 +1,8 @@
 import { X509Certificate } from 'node:crypto';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { TlsSource } from '../../transport/net/tls-gate.js';
-import type { MetricSet } from '../metric-set.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { TlsSource } from '../../transport/net/tls-gate.ts';
+import type { MetricSet } from '../metric-set.ts';
 
 const DAY_MS = 86_400_000;
 /** Below the 30 days at which ACME clients and cert-manager renew. The alert in deploy/monitoring has the same number. */

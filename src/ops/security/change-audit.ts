@@ -1,9 +1,9 @@
 /** Describes what a reload has changed about users and rights, in the words of the audit log. No text has a secret. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ListEntry } from '../../connectors/kit/access/credential-list.js';
-import type { AccessRule } from '../../core/access/policy.js';
-import { ACCESSES } from '../../core/access/resource.js';
-import type { DeclaredUser, Rights } from '../config/users.js';
+import type { ListEntry } from '../../connectors/kit/access/credential-list.ts';
+import type { AccessRule } from '../../core/access/policy.ts';
+import { ACCESSES } from '../../core/access/resource.ts';
+import type { DeclaredUser, Rights } from '../config/users.ts';
 
 /** One text for each right, such as `+read:orders`. */
 export function formatRights(sign: '+' | '-', rights: Rights): string[] {

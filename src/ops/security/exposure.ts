@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import type { Isolation } from '../../core/access/gatekeeper.js';
-import { isLoopbackHost } from '../../transport/net/loopback.js';
-import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
+import type { Isolation } from '../../core/access/gatekeeper.ts';
+import { isLoopbackHost } from '../../transport/net/loopback.ts';
+import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.ts';
 
 interface ExposureConfig {
   readonly host: string;

@@ -1,5 +1,5 @@
-import { percentEncode } from '../../base/percent.js';
-import { isPlainName } from '../../core/access/principal.js';
+import { percentEncode } from '../../base/percent.ts';
+import { isPlainName } from '../../core/access/principal.ts';
 
 /** A group's rights are those of the user whose name is this prefix and the group's name. */
 const PREFIX = 'group:';

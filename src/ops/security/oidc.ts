@@ -8,11 +8,11 @@ import {
   type JWTPayload,
   type JWTVerifyOptions,
 } from 'jose';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { BrokerError } from '../../core/errors.js';
-import { readCredentialFile } from '../../input/files/read-file.js';
-import { isTrustedUrl, splitAudiences, type AuthenticationConfig } from '../config/security.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { readCredentialFile } from '../../input/files/read-file.ts';
+import { isTrustedUrl, splitAudiences, type AuthenticationConfig } from '../config/security.ts';
 
 const TIMEOUT_MS = 5_000;
 /** Anyone can send a token with an unknown key, so such tokens cause at most one request in this time. */

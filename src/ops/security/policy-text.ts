@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import { readWritten } from '../../input/files/conform.js';
-import { writtenWith } from '../../input/files/form.js';
-import { otherFormatOf } from '../../input/files/other-formats.js';
-import { ContentError, fileAndLine, type Problem } from '../../input/files/problem.js';
-import { expandVariables, type Environment } from '../../input/files/variables.js';
-import { parseYaml, type YamlDocument } from '../../input/files/yaml.js';
-import { structure } from '../../input/schemas/shapes.js';
-import { AccessPolicy, compilePattern, type AccessRule } from '../../core/access/policy.js';
-import type { Access, ResourceKind } from '../../core/access/resource.js';
+import { readWritten } from '../../input/files/conform.ts';
+import { writtenWith } from '../../input/files/form.ts';
+import { otherFormatOf } from '../../input/files/other-formats.ts';
+import { ContentError, fileAndLine, type Problem } from '../../input/files/problem.ts';
+import { expandVariables, type Environment } from '../../input/files/variables.ts';
+import { parseYaml, type YamlDocument } from '../../input/files/yaml.ts';
+import { structure } from '../../input/schemas/shapes.ts';
+import { AccessPolicy, compilePattern, type AccessRule } from '../../core/access/policy.ts';
+import type { Access, ResourceKind } from '../../core/access/resource.ts';
 
 const pattern = v.pipe(
   v.string(),

@@ -1,9 +1,9 @@
 import { Socket } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import type { QuotasConfig } from '../config/quotas.js';
-import { UserQuotas } from './quotas.js';
+import { ManualClock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import type { QuotasConfig } from '../config/quotas.ts';
+import { UserQuotas } from './quotas.ts';
 
 function open(config: Partial<QuotasConfig>) {
   const [clock, warn] = [new ManualClock(), vi.fn()];

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
 import {
   QuotaExceeded,
   type Direction,
@@ -9,12 +9,12 @@ import {
   type Quota,
   type Quotas,
   type Sent,
-} from '../../connectors/kit/quotas/quota.js';
-import type { Broker } from '../../core/broker-api.js';
-import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
-import { ByteRateTable, type ByteLimit } from './byte-rates.js';
-import { RecentRefusals } from './recent-refusals.js';
-import { eventsOf } from '../../transport/net/connection-scope.js';
+} from '../../connectors/kit/quotas/quota.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { hasQuotas, type QuotasConfig } from '../config/quotas.ts';
+import { ByteRateTable, type ByteLimit } from './byte-rates.ts';
+import { RecentRefusals } from './recent-refusals.ts';
+import { eventsOf } from '../../transport/net/connection-scope.ts';
 
 /** A user who has been idle may send this much time's worth at once. */
 const BURST_MS = 1_000;

@@ -1,4 +1,4 @@
-import { shortCopy } from '../../core/ports/setbacks.js';
+import { shortCopy } from '../../core/ports/setbacks.ts';
 
 /** Most different refusals between two calls of `take`. Further ones are not noted. */
 const REFUSALS_MAX = 1_000;

@@ -4,14 +4,14 @@ import {
   type NamedResource,
   type StoredRule,
   type StoredRules,
-} from '../../connectors/kit/access/stored-access.js';
-import { grantBit } from '../../core/access/policy.js';
-import { NO_HOST, RESOURCE_KINDS, RULE_KIND, type Origin } from '../../core/access/resource.js';
-import type { Broker } from '../../core/broker-api.js';
-import { BrokerError } from '../../core/errors.js';
-import { digestOf } from '../../connectors/kit/access/secrets.js';
-import { StoredChanges } from './stored-changes.js';
-import { OwnedRegistry } from '../../core/registry/owned-registry.js';
+} from '../../connectors/kit/access/stored-access.ts';
+import { grantBit } from '../../core/access/policy.ts';
+import { NO_HOST, RESOURCE_KINDS, RULE_KIND, type Origin } from '../../core/access/resource.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { digestOf } from '../../connectors/kit/access/secrets.ts';
+import { StoredChanges } from './stored-changes.ts';
+import { OwnedRegistry } from '../../core/registry/owned-registry.ts';
 
 const STORED_RULES_MAX = 20_000;
 

@@ -1,4 +1,4 @@
-import { pemIn, readPemFile } from '../../input/files/read-file.js';
+import { pemIn, readPemFile } from '../../input/files/read-file.ts';
 
 /** The two settings that can supply PEM text: directly or as a file. The direct text takes precedence. */
 export interface PemPlace {

@@ -1,14 +1,14 @@
-import { type Clock, type Timer, realTime, SystemClock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { logRefusal } from '../../base/refusal-log.js';
-import { readTextFile } from '../../input/files/read-file.js';
+import { type Clock, type Timer, realTime, SystemClock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { logRefusal } from '../../base/refusal-log.ts';
+import { readTextFile } from '../../input/files/read-file.ts';
 import {
   NO_IDENTITY,
   type Identity,
   nameInToken,
   type SharedPortGuard,
-} from '../../connectors/kit/access/identity.js';
-import type { TlsSource } from '../../transport/net/tls-gate.js';
+} from '../../connectors/kit/access/identity.ts';
+import type { TlsSource } from '../../transport/net/tls-gate.ts';
 import {
   OpenGate,
   PolicyGate,
@@ -16,39 +16,39 @@ import {
   type Gatekeeper,
   type Isolation,
   type Refusals,
-} from '../../core/access/gatekeeper.js';
-import { RECORD_OWN_GROUPS, recordsOwnGroups } from '../../core/access/group-claims.js';
-import type { AccessPolicy, Policy } from '../../core/access/policy.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.js';
-import type { DeclaredUser } from '../config/users.js';
-import type { readPolicy } from './policy-text.js';
-import { hasTls, TlsSettings } from './tls-settings.js';
-import type { TokenVerifier } from './token-verifier.js';
-import { BrokerError } from '../../core/errors.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.js';
-import { retryOnConflict } from '../../core/registry/conflicts.js';
-import { OwnedRegistry } from '../../core/registry/owned-registry.js';
-import type { RegistryEntry } from '../../core/registry/types.js';
-import { Attempts } from './attempts.js';
-import { RecentRefusals, type Refusal } from './recent-refusals.js';
-import { AuditLog } from './audit.js';
-import { describeRuleChanges } from './change-audit.js';
-import { isolationOf, requiresClientCertificates } from './exposure.js';
-import { requirePlainNames } from './groups.js';
-import type { OidcProvider } from './oidc.js';
-import { joinTokens } from './tokens.js';
-import type { Directory } from './users/directory.js';
-import type { ConnectorRights } from './users/rights.js';
-import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.js';
-import type { QuotaAction, UserQuotas } from './quotas.js';
-import { hasQuotas, type QuotasConfig } from '../config/quotas.js';
-import type { NamedResource } from '../../connectors/kit/access/stored-access.js';
-import type { RuleStore } from './rule-store.js';
-import type { UserRecord } from './users/record.js';
-import type { ScramStore } from './users/scram-store.js';
-import { noteClientFailure } from '../../connectors/kit/hosting/client-failures.js';
-import type { Setbacks } from '../../core/ports/setbacks.js';
+} from '../../core/access/gatekeeper.ts';
+import { RECORD_OWN_GROUPS, recordsOwnGroups } from '../../core/access/group-claims.ts';
+import type { AccessPolicy, Policy } from '../../core/access/policy.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { AuthenticationConfig, AuthorizationConfig, SecurityConfig } from '../config/security.ts';
+import type { DeclaredUser } from '../config/users.ts';
+import type { readPolicy } from './policy-text.ts';
+import { hasTls, TlsSettings } from './tls-settings.ts';
+import type { TokenVerifier } from './token-verifier.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
+import { retryOnConflict } from '../../core/registry/conflicts.ts';
+import { OwnedRegistry } from '../../core/registry/owned-registry.ts';
+import type { RegistryEntry } from '../../core/registry/types.ts';
+import { Attempts } from './attempts.ts';
+import { RecentRefusals, type Refusal } from './recent-refusals.ts';
+import { AuditLog } from './audit.ts';
+import { describeRuleChanges } from './change-audit.ts';
+import { isolationOf, requiresClientCertificates } from './exposure.ts';
+import { requirePlainNames } from './groups.ts';
+import type { OidcProvider } from './oidc.ts';
+import { joinTokens } from './tokens.ts';
+import type { Directory } from './users/directory.ts';
+import type { ConnectorRights } from './users/rights.ts';
+import { GENERATION_KIND, USER_KIND } from '../../core/access/resource.ts';
+import type { QuotaAction, UserQuotas } from './quotas.ts';
+import { hasQuotas, type QuotasConfig } from '../config/quotas.ts';
+import type { NamedResource } from '../../connectors/kit/access/stored-access.ts';
+import type { RuleStore } from './rule-store.ts';
+import type { UserRecord } from './users/record.ts';
+import type { ScramStore } from './users/scram-store.ts';
+import { noteClientFailure } from '../../connectors/kit/hosting/client-failures.ts';
+import type { Setbacks } from '../../core/ports/setbacks.ts';
 
 /** The connectors' own lists of credentials. */
 export interface CredentialLists extends ConnectorRights {
@@ -98,11 +98,11 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   const { jwtConfig, oidc, users } = authentication;
   if (users.length > 0) requirePlainNames(lists.names());
   const provider =
-    oidc.issuer === '' ? undefined : new (await import('./oidc.js')).OidcProvider(authentication, clock, log);
+    oidc.issuer === '' ? undefined : new (await import('./oidc.ts')).OidcProvider(authentication, clock, log);
   const tokens =
-    jwtConfig.key + jwtConfig.filePath + oidc.issuer !== '' ? await import('./token-verifier.js') : undefined;
+    jwtConfig.key + jwtConfig.filePath + oidc.issuer !== '' ? await import('./token-verifier.ts') : undefined;
   const directory =
-    users.length > 0 ? new (await import('./users/directory.js')).Directory(users, clock) : undefined;
+    users.length > 0 ? new (await import('./users/directory.ts')).Directory(users, clock) : undefined;
   const isLocalName = (name: string): boolean => {
     const isLocal = oidc.separateUsers && (directory?.hasSecret(name) === true || lists.has(name));
     if (isLocal)
@@ -113,16 +113,16 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
       );
     return isLocal;
   };
-  const policies = authorization.enable ? await import('./policy-text.js') : undefined;
+  const policies = authorization.enable ? await import('./policy-text.ts') : undefined;
   const hasStores = users.length > 0 || authorization.enable || lists.hasAdministrators === true;
   return new Security(parts, {
     stores: hasStores
-      ? { ...(await import('./rule-store.js')), ...(await import('./users/scram-store.js')) }
+      ? { ...(await import('./rule-store.ts')), ...(await import('./users/scram-store.ts')) }
       : undefined,
     provider,
     quotas:
       quotas !== undefined && (hasStores || hasQuotas(quotas))
-        ? new (await import('./quotas.js')).UserQuotas(quotas, realTime(clock), log)
+        ? new (await import('./quotas.ts')).UserQuotas(quotas, realTime(clock), log)
         : undefined,
     verifier:
       tokens && new tokens.TokenVerifier(jwtConfig, clock, { ...authentication, provider, isLocalName }),

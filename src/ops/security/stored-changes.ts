@@ -1,7 +1,7 @@
-import type { Broker } from '../../core/broker-api.js';
-import { BrokerError } from '../../core/errors.js';
-import type { RecordChange } from '../../core/ports/registry-view.js';
-import { featuresInUse, STORED_ACCESS, useStoreFeature } from '../../core/ports/store-features.js';
+import type { Broker } from '../../core/broker-api.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { RecordChange } from '../../core/ports/registry-view.ts';
+import { featuresInUse, STORED_ACCESS, useStoreFeature } from '../../core/ports/store-features.ts';
 
 /** Writes the entries of one registry kind that earlier releases would ignore, and limits their number. */
 export class StoredChanges {

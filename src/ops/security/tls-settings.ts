@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto';
-import { decryptKey, passphraseAt } from '../../input/files/private-key.js';
-import type { TlsCredentials, TlsSource } from '../../transport/net/tls-gate.js';
-import type { SecurityConfig } from '../config/security.js';
-import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.js';
-import { tlsFilesProblem } from '../../input/files/key-pair.js';
+import { decryptKey, passphraseAt } from '../../input/files/private-key.ts';
+import type { TlsCredentials, TlsSource } from '../../transport/net/tls-gate.ts';
+import type { SecurityConfig } from '../config/security.ts';
+import { isGiven, pemOf, settingOf, type PemPlace } from './secret-text.ts';
+import { tlsFilesProblem } from '../../input/files/key-pair.ts';
 
 /** Whether listeners speak TLS. */
 export function hasTls(config: SecurityConfig): boolean {

@@ -1,8 +1,8 @@
 import { createPublicKey, createSecretKey, type KeyObject } from 'node:crypto';
-import { readSharedSecretFile } from '../../input/files/read-file.js';
-import type { AuthenticationConfig } from '../config/security.js';
-import { pemOf, settingOf } from './secret-text.js';
-import { describeError } from '../../core/errors.js';
+import { readSharedSecretFile } from '../../input/files/read-file.ts';
+import type { AuthenticationConfig } from '../config/security.ts';
+import { pemOf, settingOf } from './secret-text.ts';
+import { describeError } from '../../core/errors.ts';
 
 const KEY_SETTING = 'AUTHENTICATION_JWT_CONFIG_KEY';
 const FILE_SETTING = 'AUTHENTICATION_JWT_CONFIG_FILE_PATH';

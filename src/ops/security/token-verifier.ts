@@ -1,14 +1,14 @@
 import type { KeyObject } from 'node:crypto';
 import { decodeJwt, jwtVerify, type JWTPayload } from 'jose';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Identity } from '../../connectors/kit/access/identity.js';
-import { isPlainName, nameOf, principalOf } from '../../core/access/principal.js';
-import { BrokerError } from '../../core/errors.js';
-import { TOKEN_CHARS_MAX } from '../../transport/net/credentials.js';
-import { splitAudiences, type AuthenticationConfig } from '../config/security.js';
-import { groupsInClaim, isGroupName } from './groups.js';
-import { areSameKeys, readTokenKeys } from './token-keys.js';
-import type { OidcProvider } from './oidc.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Identity } from '../../connectors/kit/access/identity.ts';
+import { isPlainName, nameOf, principalOf } from '../../core/access/principal.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { TOKEN_CHARS_MAX } from '../../transport/net/credentials.ts';
+import { splitAudiences, type AuthenticationConfig } from '../config/security.ts';
+import { groupsInClaim, isGroupName } from './groups.ts';
+import { areSameKeys, readTokenKeys } from './token-keys.ts';
+import type { OidcProvider } from './oidc.ts';
 
 /** The size of the cache of verified tokens. The oldest entry is evicted first. */
 const KNOWN_TOKENS_MAX = 10_000;

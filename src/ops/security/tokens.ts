@@ -1,6 +1,6 @@
-import { nameInToken, type Identity } from '../../connectors/kit/access/identity.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Directory } from './users/directory.js';
+import { nameInToken, type Identity } from '../../connectors/kit/access/identity.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Directory } from './users/directory.ts';
 
 type Tokens = Pick<Identity, 'known' | 'verify' | 'watch'>;
 

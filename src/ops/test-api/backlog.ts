@@ -1,9 +1,9 @@
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { MessageEvent, MessageEventKind } from '../../core/ports/observer.js';
-import { RecentIds } from '../trace/recent-ids.js';
-import type { Tracer } from '../trace/tracer.js';
-import type { ReaderLag } from '../../core/ports/log-readers.js';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { MessageEvent, MessageEventKind } from '../../core/ports/observer.ts';
+import { RecentIds } from '../trace/recent-ids.ts';
+import type { Tracer } from '../trace/tracer.ts';
+import type { ReaderLag } from '../../core/ports/log-readers.ts';
 
 /** Dead-letter queues that are remembered. The messages of further ones count as work. */
 const DEAD_LETTER_QUEUES_MAX = 10_000;

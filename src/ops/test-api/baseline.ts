@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Connector, SavedResources } from '../../connectors/kit/connector.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { LogSettings } from '../../core/log-types.js';
-import { STORE_FEATURE_KIND } from '../../core/ports/store-features.js';
-import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.js';
-import type { Change, RegistryEntry } from '../../core/registry/types.js';
-import { SECURITY_KINDS } from '../../core/access/resource.js';
-import { retryOnConflict } from '../../core/registry/conflicts.js';
-import { ROUTE_KIND } from '../routes/records.js';
+import type { Connector, SavedResources } from '../../connectors/kit/connector.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { LogSettings } from '../../core/log-types.ts';
+import { STORE_FEATURE_KIND } from '../../core/ports/store-features.ts';
+import { DEFAULT_QUEUE_SETTINGS, type QueueSettings } from '../../core/queue-types.ts';
+import type { Change, RegistryEntry } from '../../core/registry/types.ts';
+import { SECURITY_KINDS } from '../../core/access/resource.ts';
+import { retryOnConflict } from '../../core/registry/conflicts.ts';
+import { ROUTE_KIND } from '../routes/records.ts';
 
 const ROUTE_TIME_FIELDS = new Map([[ROUTE_KIND, ['createdAt']]]);
 

@@ -1,10 +1,10 @@
-import type { RouteHost } from '../routes/host.js';
-import { deadLetterQueueOf } from '../routes/records.js';
-import type { BusyQueue } from './backlog.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import { countBlockedRecords } from '../../core/log/batches/blocked-records.js';
+import type { RouteHost } from '../routes/host.ts';
+import { deadLetterQueueOf } from '../routes/records.ts';
+import type { BusyQueue } from './backlog.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { countBlockedRecords } from '../../core/log/batches/blocked-records.ts';
 
 /** Adds the routes that have messages left for, or from, the chosen channels. Their dead letters are no work unless someone reads them. */
 export function withRoutes(

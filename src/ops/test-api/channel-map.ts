@@ -1,21 +1,21 @@
-import { closestName } from '../../input/files/suggest.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.js';
-import type { Broker } from '../../core/broker-api.js';
-import { isInternal, isInternalSubscriptionName, type ChannelName } from '../../core/channel-name.js';
-import { type MessageEventKind, MESSAGE_EVENT_KINDS, type ProtocolView } from '../../core/ports/observer.js';
-import { routingOf } from '../resources/view.js';
-import type { Tracer } from '../trace/tracer.js';
-import { spellingTest, type Spelled } from './spellings.js';
-import type { ChannelPattern } from './channel-pattern.js';
+import { closestName } from '../../input/files/suggest.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource, ResourceLink, ResourceRouting } from '../../connectors/kit/resources/resources.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import { isInternal, isInternalSubscriptionName, type ChannelName } from '../../core/channel-name.ts';
+import { type MessageEventKind, MESSAGE_EVENT_KINDS, type ProtocolView } from '../../core/ports/observer.ts';
+import { routingOf } from '../resources/view.ts';
+import type { Tracer } from '../trace/tracer.ts';
+import { spellingTest, type Spelled } from './spellings.ts';
+import type { ChannelPattern } from './channel-pattern.ts';
 import {
   ALL_TARGETS,
   faultTargetsAt,
   LIVE_EVENT_TARGETS,
   TOPIC_TARGETS,
   type FaultTarget,
-} from './possible-faults.js';
-import { deadLetterQueueOf } from '../routes/records.js';
+} from './possible-faults.ts';
+import { deadLetterQueueOf } from '../routes/records.ts';
 
 const LIVE_KINDS = ['events', 'commands', 'queries'] as const;
 const RESOURCES_PER_STEP = 100;

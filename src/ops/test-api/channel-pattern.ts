@@ -1,10 +1,10 @@
-import { globMatcher } from '../../base/glob.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { ProtocolView } from '../../core/ports/observer.js';
-import type { Tracer } from '../trace/tracer.js';
-import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
-import { addressMatcher } from '../resources/resolve-address.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { ProtocolView } from '../../core/ports/observer.ts';
+import type { Tracer } from '../trace/tracer.ts';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.ts';
+import { addressMatcher } from '../resources/resolve-address.ts';
 
 /** What is known about the names of channels. */
 export type Naming = Pick<Broker, 'aliases' | 'baseOf' | 'resolve'> & Pick<Tracer, 'viewOf'>;

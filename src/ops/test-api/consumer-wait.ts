@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import type { MovableClock } from '../../base/movable-clock.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.js';
-import { filledText, structure, whole } from '../../input/schemas/shapes.js';
-import { ExpectationFailed } from './expectation-failed.js';
-import { readRequest, TEST_API_LIMITS } from './requests.js';
-import type { Waits } from './waits.js';
+import type { MovableClock } from '../../base/movable-clock.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.ts';
+import { filledText, structure, whole } from '../../input/schemas/shapes.ts';
+import { ExpectationFailed } from './expectation-failed.ts';
+import { readRequest, TEST_API_LIMITS } from './requests.ts';
+import type { Waits } from './waits.ts';
 
 /** An application may still be starting, and a rebalance takes several heartbeats. */
 const DEFAULT_TIMEOUT_MS = 30_000;

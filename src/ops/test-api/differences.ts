@@ -1,11 +1,11 @@
-import { stringifyExactJson } from '../../base/exact-json.js';
-import { textFinder, type TextFinder } from '../../base/text-search.js';
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { isTable } from '../../input/schemas/read.js';
-import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.js';
-import { keyValue, namesKey } from '../messages/decode/key-values.js';
-import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
-import type { KeptContent } from '../trace/store.js';
+import { stringifyExactJson } from '../../base/exact-json.ts';
+import { textFinder, type TextFinder } from '../../base/text-search.ts';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import { isTable } from '../../input/schemas/read.ts';
+import { decodeBody, type DecodedBody } from '../messages/decode/decode-body.ts';
+import { keyValue, namesKey } from '../messages/decode/key-values.ts';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.ts';
+import type { KeptContent } from '../trace/store.ts';
 import {
   boundedJsonOf,
   decodedReadingsOf,
@@ -15,15 +15,15 @@ import {
   TOO_COMPLEX,
   type DecodedReading,
   type Reading,
-} from './message-view.js';
-import { TEST_API_LIMITS, type MessageQuery } from './requests.js';
-import type { ChannelAddress } from '../../connectors/kit/resources/addresses.js';
-import { attributeValues, isUntracedProperty } from '../trace/attribute-values.js';
-import { matchesAttribute } from './attribute-match.js';
-import { matchesRoutedKey, mayMatchDecodedKey } from './key-conditions.js';
-import { opaqueTo } from './opaque-bodies.js';
-import { mayMatchInOtherForm } from './other-forms.js';
-import { mayHoldStructure, mayHoldText } from './text-formats.js';
+} from './message-view.ts';
+import { TEST_API_LIMITS, type MessageQuery } from './requests.ts';
+import type { ChannelAddress } from '../../connectors/kit/resources/addresses.ts';
+import { attributeValues, isUntracedProperty } from '../trace/attribute-values.ts';
+import { matchesAttribute } from './attribute-match.ts';
+import { matchesRoutedKey, mayMatchDecodedKey } from './key-conditions.ts';
+import { opaqueTo } from './opaque-bodies.ts';
+import { mayMatchInOtherForm } from './other-forms.ts';
+import { mayHoldStructure, mayHoldText } from './text-formats.ts';
 
 /** Longer values are cut in an error. */
 export const SHOWN_LENGTH_MAX = 200;

@@ -1,11 +1,11 @@
-import { BrokerError } from '../../core/errors.js';
-import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.js';
-import { tracesAll } from '../trace/selection.js';
-import type { Tracer } from '../trace/tracer.js';
-import type { ChannelMap } from './channel-map.js';
-import type { ChannelPattern } from './channel-pattern.js';
-import type { MessageSearch } from './message-search.js';
-import type { TracedEvent } from '../trace/store.js';
+import { BrokerError } from '../../core/errors.ts';
+import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.ts';
+import { tracesAll } from '../trace/selection.ts';
+import type { Tracer } from '../trace/tracer.ts';
+import type { ChannelMap } from './channel-map.ts';
+import type { ChannelPattern } from './channel-pattern.ts';
+import type { MessageSearch } from './message-search.ts';
+import type { TracedEvent } from '../trace/store.ts';
 
 /** These may be reported at another channel, with the wanted one as their target. */
 const TARGETED: readonly MessageEventKind[] = ['dead-lettered', 'moved', 'filtered', 'dropped', 'refused'];

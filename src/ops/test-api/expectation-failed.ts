@@ -1,4 +1,4 @@
-import type { Json, ResponseName } from '../api/responses/json.js';
+import type { Json, ResponseName } from '../api/responses/json.ts';
 
 type Evidence<Name extends ResponseName> = Omit<Json<Name>, 'error' | 'message'>;
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { filledText, oneOf, structure, whole } from '../../input/schemas/shapes.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Faults } from '../../core/faults/faults.js';
+import { filledText, oneOf, structure, whole } from '../../input/schemas/shapes.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Faults } from '../../core/faults/faults.ts';
 import {
   CALL_FAULT_KINDS,
   FAULT_KINDS,
@@ -9,9 +9,9 @@ import {
   OUTAGE_MODES,
   type Fault,
   type FaultInput,
-} from '../../core/ports/faults.js';
-import { readRequest } from './requests.js';
-import type { Waits } from './waits.js';
+} from '../../core/ports/faults.ts';
+import { readRequest } from './requests.ts';
+import type { Waits } from './waits.ts';
 
 /** The longest delay that a fault can add: 14 days, which is as long as SQS can keep a message. */
 const FAULT_DELAY_MS_MAX = 14 * 24 * 60 * 60 * 1000;

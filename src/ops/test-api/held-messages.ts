@@ -1,10 +1,10 @@
 // A client keeps working on the messages that it has received, whatever the broker deletes. Its results would reach the next test.
-import { realSleep } from '../../base/within.js';
-import { BrokerError } from '../../core/errors.js';
-import { readLags } from './backlog.js';
-import { RESET_PATIENCE_MS, type ResetParts } from './reset-parts.js';
-import type { ReturnedMessages } from './returned-messages.js';
-import { TEST_KIT_POINTS } from './strict-points.js';
+import { realSleep } from '../../base/within.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { readLags } from './backlog.ts';
+import { RESET_PATIENCE_MS, type ResetParts } from './reset-parts.ts';
+import type { ReturnedMessages } from './returned-messages.ts';
+import { TEST_KIT_POINTS } from './strict-points.ts';
 
 const POINT = TEST_KIT_POINTS['reset-with-held-messages'];
 /** Also the time that a client gets to send what follows from its last message. */

@@ -1,13 +1,13 @@
-import { parseExactJson } from '../../base/exact-json.js';
-import { isJsonTooDeep } from '../../base/json-depth.js';
-import { tryParseJson } from '../../base/json.js';
-import { ADDED } from '../../connectors/kit/portable/additions.js';
-import { DECODING_LIMITS, type DecodedKey } from '../messages/decode/decode-body.js';
-import { keyValue } from '../messages/decode/key-values.js';
-import { attributeValues } from '../trace/attribute-values.js';
-import type { KeptContent } from '../trace/store.js';
-import { matchesAttribute } from './attribute-match.js';
-import { mayMatchInOtherForm } from './other-forms.js';
+import { parseExactJson } from '../../base/exact-json.ts';
+import { isJsonTooDeep } from '../../base/json-depth.ts';
+import { tryParseJson } from '../../base/json.ts';
+import { ADDED } from '../../connectors/kit/portable/additions.ts';
+import { DECODING_LIMITS, type DecodedKey } from '../messages/decode/decode-body.ts';
+import { keyValue } from '../messages/decode/key-values.ts';
+import { attributeValues } from '../trace/attribute-values.ts';
+import type { KeptContent } from '../trace/store.ts';
+import { matchesAttribute } from './attribute-match.ts';
+import { mayMatchInOtherForm } from './other-forms.ts';
 
 type Wanted = Parameters<typeof matchesAttribute>[0];
 

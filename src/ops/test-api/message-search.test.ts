@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { channelName } from '../../core/channel-name.js';
-import { PLAIN_VIEW } from '../../core/ports/observer.js';
-import { TraceStore } from '../trace/store.js';
-import { ChannelPattern, type Naming } from './channel-pattern.js';
-import { MessageSearch } from './message-search.js';
-import { readQuery, waitRequest } from './requests.js';
+import { channelName } from '../../core/channel-name.ts';
+import { PLAIN_VIEW } from '../../core/ports/observer.ts';
+import { TraceStore } from '../trace/store.ts';
+import { ChannelPattern, type Naming } from './channel-pattern.ts';
+import { MessageSearch } from './message-search.ts';
+import { readQuery, waitRequest } from './requests.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

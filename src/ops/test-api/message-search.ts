@@ -1,15 +1,15 @@
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { decodeBody } from '../messages/decode/decode-body.js';
-import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
-import { eventOf, NO_EVENT } from '../trace/slot.js';
-import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.js';
-import type { ChannelPattern } from './channel-pattern.js';
-import { ContentConditions, type Verdict } from './differences.js';
-import { viewOf, type MessageView } from './message-view.js';
-import type { MessageQuery } from './requests.js';
-import { ARRIVAL_EVENTS, Arrivals, type Arrival } from '../trace/arrivals.js';
-import { isInternalSubscriptionName } from '../../core/channel-name.js';
-import { RecentIds } from '../trace/recent-ids.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import { decodeBody } from '../messages/decode/decode-body.ts';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.ts';
+import { eventOf, NO_EVENT } from '../trace/slot.ts';
+import type { KeptContent, TraceEntry, TracedEvent, TraceStore } from '../trace/store.ts';
+import type { ChannelPattern } from './channel-pattern.ts';
+import { ContentConditions, type Verdict } from './differences.ts';
+import { viewOf, type MessageView } from './message-view.ts';
+import type { MessageQuery } from './requests.ts';
+import { ARRIVAL_EVENTS, Arrivals, type Arrival } from '../trace/arrivals.ts';
+import { isInternalSubscriptionName } from '../../core/channel-name.ts';
+import { RecentIds } from '../trace/recent-ids.ts';
 
 /** Events that are read in one step, unless one of them needs its content compared. */
 const EVENTS_PER_STEP = 500;

@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
-import { readBodyJson, TooComplex } from '../../base/body-json.js';
-import { parseExactJson } from '../../base/exact-json.js';
-import { jsonLimitProblem } from '../../base/json-limits.js';
-import { isTable, type Table } from '../../input/schemas/read.js';
-import type { DecodedBody } from '../messages/decode/decode-body.js';
-import type { KeptContent } from '../trace/store.js';
-import { TEST_API_LIMITS } from './requests.js';
+import { readBodyJson, TooComplex } from '../../base/body-json.ts';
+import { parseExactJson } from '../../base/exact-json.ts';
+import { jsonLimitProblem } from '../../base/json-limits.ts';
+import { isTable, type Table } from '../../input/schemas/read.ts';
+import type { DecodedBody } from '../messages/decode/decode-body.ts';
+import type { KeptContent } from '../trace/store.ts';
+import { TEST_API_LIMITS } from './requests.ts';
 
 /** A message's content as a test reads it. */
 export interface MessageView {

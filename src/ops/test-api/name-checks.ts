@@ -1,11 +1,11 @@
 // Refuses the checks and faults whose channel leaves them without effect.
-import { BrokerError } from '../../core/errors.js';
-import type { FaultInput } from '../../core/ports/faults.js';
-import { ARRIVAL_EVENTS } from '../trace/arrivals.js';
-import type { TracedEvent, TraceStore } from '../trace/store.js';
-import type { ChannelMap } from './channel-map.js';
-import type { ChannelPattern } from './channel-pattern.js';
-import { FAULT_TARGETS, targetsNeededBy } from './possible-faults.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { FaultInput } from '../../core/ports/faults.ts';
+import { ARRIVAL_EVENTS } from '../trace/arrivals.ts';
+import type { TracedEvent, TraceStore } from '../trace/store.ts';
+import type { ChannelMap } from './channel-map.ts';
+import type { ChannelPattern } from './channel-pattern.ts';
+import { FAULT_TARGETS, targetsNeededBy } from './possible-faults.ts';
 
 /** Channels that an error lists. */
 const LISTED_MAX = 5;

@@ -1,11 +1,11 @@
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import type { Json } from '../api/responses/json.js';
-import { decodeBody } from '../messages/decode/decode-body.js';
-import type { WaitingSteps } from '../messages/decode/waiting-steps.js';
-import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.js';
-import { shortened, SHOWN_LENGTH_MAX } from './differences.js';
-import { reported, type MessageSearch, type ReportedEvent } from './message-search.js';
-import { missedEvents } from '../trace/missed-routes.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import type { Json } from '../api/responses/json.ts';
+import { decodeBody } from '../messages/decode/decode-body.ts';
+import type { WaitingSteps } from '../messages/decode/waiting-steps.ts';
+import type { KeptContent, TraceEntry, TraceStore } from '../trace/store.ts';
+import { shortened, SHOWN_LENGTH_MAX } from './differences.ts';
+import { reported, type MessageSearch, type ReportedEvent } from './message-search.ts';
+import { missedEvents } from '../trace/missed-routes.ts';
 
 /** How many near messages are reported, and how many events of each. */
 const NEAREST_MAX = 5;

@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
 import { brotliDecompressSync, inflateRawSync } from 'node:zlib';
-import { isTable } from '../../input/schemas/read.js';
-import type { DecodedBody } from '../messages/decode/decode-body.js';
-import { attributeValues } from '../trace/attribute-values.js';
-import type { KeptContent } from '../trace/store.js';
-import type { MessageQuery } from './requests.js';
-import { boundedJsonOf } from './message-view.js';
-import { textFinder } from '../../base/text-search.js';
+import { isTable } from '../../input/schemas/read.ts';
+import type { DecodedBody } from '../messages/decode/decode-body.ts';
+import { attributeValues } from '../trace/attribute-values.ts';
+import type { KeptContent } from '../trace/store.ts';
+import type { MessageQuery } from './requests.ts';
+import { boundedJsonOf } from './message-view.ts';
+import { textFinder } from '../../base/text-search.ts';
 
 // eslint-disable-next-line no-control-regex -- control characters are what tells binary data from text
 const NOT_IN_TEXT = /[\x00-\x08\x0e-\x1a]/;

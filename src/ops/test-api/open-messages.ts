@@ -1,7 +1,7 @@
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { MessageEvent } from '../../core/ports/observer.js';
-import type { Tracer } from '../trace/tracer.js';
-import type { BusyQueue } from './backlog.js';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { MessageEvent } from '../../core/ports/observer.ts';
+import type { Tracer } from '../trace/tracer.ts';
+import type { BusyQueue } from './backlog.ts';
 
 /** The records, and the requests, that are followed at one time. Further ones are not counted. */
 const FOLLOWED_MAX = 100_000;

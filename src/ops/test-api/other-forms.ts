@@ -1,5 +1,5 @@
 // Avro and Protobuf data has several JSON forms, and decoding writes one of them. A condition in another one must not count as a mismatch.
-import { isTable, type Table } from '../../input/schemas/read.js';
+import { isTable, type Table } from '../../input/schemas/read.ts';
 
 const NUMBER = /^-?\d+(?:\.\d+)?(?:e[+-]?\d+)?$/i;
 const INTEGER = /^-?\d{1,100}$/;

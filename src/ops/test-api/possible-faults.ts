@@ -1,7 +1,7 @@
-import type { KindDescription } from '../../connectors/kit/resources/resource-kinds.js';
-import type { Resource, ResourceRouting } from '../../connectors/kit/resources/resources.js';
-import { FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.js';
-import type { ProtocolView } from '../../core/ports/observer.js';
+import type { KindDescription } from '../../connectors/kit/resources/resource-kinds.ts';
+import type { Resource, ResourceRouting } from '../../connectors/kit/resources/resources.ts';
+import { FAULT_OPERATIONS, type FaultInput } from '../../core/ports/faults.ts';
+import type { ProtocolView } from '../../core/ports/observer.ts';
 
 /** What faults act on, each with the reason why a channel can lack it. */
 export const FAULT_TARGETS = {

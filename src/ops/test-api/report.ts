@@ -1,8 +1,8 @@
-import { oneLine } from '../../base/terminal-text.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { Json } from '../api/responses/json.js';
-import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.js';
-import { journeyTree } from '../trace/journey-text.js';
+import { oneLine } from '../../base/terminal-text.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Json } from '../api/responses/json.ts';
+import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.ts';
+import { journeyTree } from '../trace/journey-text.ts';
 
 const MESSAGES_MAX = 10;
 /** Of a longer journey, such as that of a message that is retried in a loop, the middle is left out. */

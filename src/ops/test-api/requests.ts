@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { filledText, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.js';
-import { BrokerError } from '../../core/errors.js';
-import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import { readBody } from '../api/messages/message-json.js';
-import { queryProblem } from './plain-data.js';
+import { filledText, oneOf, structure, tableOf, whole } from '../../input/schemas/shapes.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.ts';
+import { readBody } from '../api/messages/message-json.ts';
+import { queryProblem } from './plain-data.ts';
 
 export const TEST_API_LIMITS = {
   /** The longest single jump: a year. */

@@ -1,10 +1,10 @@
-import type { MovableClock } from '../../base/movable-clock.js';
-import type { Connector } from '../../connectors/kit/connector.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { OpenBroker } from '../../core/broker-types.js';
-import type { Faults } from '../../core/faults/faults.js';
-import type { StrictMode } from '../../core/strict/strict-mode.js';
-import type { Tracer } from '../trace/tracer.js';
+import type { MovableClock } from '../../base/movable-clock.ts';
+import type { Connector } from '../../connectors/kit/connector.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { OpenBroker } from '../../core/broker-types.ts';
+import type { Faults } from '../../core/faults/faults.ts';
+import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import type { Tracer } from '../trace/tracer.ts';
 
 /** How long a reset waits for clients, in real time. */
 export const RESET_PATIENCE_MS = {

@@ -1,12 +1,12 @@
-import { realSleep } from '../../base/within.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { RESET_POINTS } from '../../connectors/kit/strict-points.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { inSlices } from '../../base/slices.js';
-import { routingOf } from '../resources/view.js';
-import { Baseline } from './baseline.js';
-import { RESET_PATIENCE_MS, type ResetParts } from './reset-parts.js';
+import { realSleep } from '../../base/within.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { RESET_POINTS } from '../../connectors/kit/strict-points.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { inSlices } from '../../base/slices.ts';
+import { routingOf } from '../resources/view.ts';
+import { Baseline } from './baseline.ts';
+import { RESET_PATIENCE_MS, type ResetParts } from './reset-parts.ts';
 
 const POINT = RESET_POINTS['reset-under-client'];
 const POLL_MS = 10;

@@ -1,5 +1,5 @@
-import type { Consumers } from '../../core/faults/consumers.js';
-import type { MessageEvent } from '../../core/ports/observer.js';
+import type { Consumers } from '../../core/faults/consumers.ts';
+import type { MessageEvent } from '../../core/ports/observer.ts';
 
 /** Further messages are not counted. */
 const FOLLOWED_MAX = 10_000;

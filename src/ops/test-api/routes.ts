@@ -1,17 +1,17 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { parseExactJson, stringifyExactJson } from '../../base/exact-json.js';
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../base/json-depth.js';
-import { BrokerError } from '../../core/errors.js';
-import type { ApiClients } from '../api/requests/clients.js';
-import { whileConnected } from '../api/requests/connected.js';
-import type { Json } from '../api/responses/json.js';
-import type { TraceParts } from '../api/messages/trace.js';
-import type { TestApi } from './test-api.js';
-import { ExpectationFailed } from './expectation-failed.js';
-import { reportOf } from './report.js';
-import { traceOf } from './trace-query.js';
-import type { Routes } from '../api/security/declared-routes.js';
-import type { FaultApi } from './fault-api.js';
+import { parseExactJson, stringifyExactJson } from '../../base/exact-json.ts';
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../base/json-depth.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { ApiClients } from '../api/requests/clients.ts';
+import { whileConnected } from '../api/requests/connected.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { TraceParts } from '../api/messages/trace.ts';
+import type { TestApi } from './test-api.ts';
+import { ExpectationFailed } from './expectation-failed.ts';
+import { reportOf } from './report.ts';
+import { traceOf } from './trace-query.ts';
+import type { Routes } from '../api/security/declared-routes.ts';
+import type { FaultApi } from './fault-api.ts';
 
 const FAILURE_STATUS = { timeout: 408, 'unexpected-message': 409 } as const;
 

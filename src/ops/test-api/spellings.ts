@@ -1,7 +1,7 @@
 import { unescape } from 'node:querystring';
-import { globMatcher } from '../../base/glob.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import { protocolOf } from '../resources/view.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { protocolOf } from '../resources/view.ts';
 
 export type Spelled = Pick<Resource, 'kind' | 'name'> & { readonly channel: string };
 

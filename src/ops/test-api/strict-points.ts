@@ -1,4 +1,4 @@
-import { strictPoints } from '../../core/strict/points.js';
+import { strictPoints } from '../../core/strict/points.ts';
 
 export const TEST_KIT_POINTS = strictPoints('Test kit', {
   'idle-with-unread-log': {

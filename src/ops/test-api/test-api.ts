@@ -1,10 +1,10 @@
-import { nextTurn } from '../../base/turn.js';
-import { within } from '../../base/within.js';
-import { Baseline } from './baseline.js';
-import type { FoundMessage } from './message-search.js';
-import { finishHeldMessages } from './held-messages.js';
-import type { ResetParts } from './reset-parts.js';
-import { RestorePoints } from './restore-points.js';
+import { nextTurn } from '../../base/turn.ts';
+import { within } from '../../base/within.ts';
+import { Baseline } from './baseline.ts';
+import type { FoundMessage } from './message-search.ts';
+import { finishHeldMessages } from './held-messages.ts';
+import type { ResetParts } from './reset-parts.ts';
+import { RestorePoints } from './restore-points.ts';
 import {
   clockRequest,
   idleRequest,
@@ -14,13 +14,13 @@ import {
   resetRequest,
   TEST_API_LIMITS,
   waitRequest,
-} from './requests.js';
-import { Waits } from './waits.js';
-import { FaultApi } from './fault-api.js';
-import type { RouteHost } from '../routes/host.js';
-import { hasWaitingSlices } from '../../base/slices.js';
-import { TEST_KIT_POINTS } from './strict-points.js';
-import { waitForConsumer } from './consumer-wait.js';
+} from './requests.ts';
+import { Waits } from './waits.ts';
+import { FaultApi } from './fault-api.ts';
+import type { RouteHost } from '../routes/host.ts';
+import { hasWaitingSlices } from '../../base/slices.ts';
+import { TEST_KIT_POINTS } from './strict-points.ts';
+import { waitForConsumer } from './consumer-wait.ts';
 
 /** A reset empties the broker again while messages that were on their way between queues arrive, but at most this often. */
 const EMPTYINGS_MAX = 5;

@@ -1,6 +1,6 @@
 // Text can hold the wanted data in a format or a spelling that conditions do not compare. Such a message is no certain mismatch.
-import { textFinder } from '../../base/text-search.js';
-import { isTable } from '../../input/schemas/read.js';
+import { textFinder } from '../../base/text-search.ts';
+import { isTable } from '../../input/schemas/read.ts';
 
 const XML = /^\s*<[?!a-z_]/i;
 const JSON_IN_BASE64 = /^(?:ey[JA]|ewo|W3s)[\w+/-]{5}/;

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { filledText, structure, tableOf } from '../../input/schemas/shapes.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import { BrokerError } from '../../core/errors.js';
-import { readBody } from '../api/messages/message-json.js';
-import type { Json } from '../api/responses/json.js';
-import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.js';
-import { hasConditions } from '../trace/search/matches.js';
+import { filledText, structure, tableOf } from '../../input/schemas/shapes.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { readBody } from '../api/messages/message-json.ts';
+import type { Json } from '../api/responses/json.ts';
+import { journeyJson, searchJson, type TraceParts } from '../api/messages/trace.ts';
+import { hasConditions } from '../trace/search/matches.ts';
 
 /** Most messages that a search returns. */
 const FOUND_MAX = 100;

@@ -1,8 +1,8 @@
 // The one definition of "arrived". docs/reference/test-reference.md describes it for users.
 import { isDeepStrictEqual } from 'node:util';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEventKind } from '../../core/ports/observer.js';
-import type { TraceEntry, TraceStore } from './store.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEventKind } from '../../core/ports/observer.ts';
+import type { TraceEntry, TraceStore } from './store.ts';
 
 /** The events that show an arrival, or the way to one. */
 export const ARRIVAL_EVENTS: readonly MessageEventKind[] = ['published', 'enqueued', 'delivered'];

@@ -1,5 +1,5 @@
-import type { KeptContent } from './store.js';
-import { headersInMetadata } from '../../connectors/kit/portable/metadata-headers.js';
+import type { KeptContent } from './store.ts';
+import { headersInMetadata } from '../../connectors/kit/portable/metadata-headers.ts';
 
 /** SDKs write one property as `correlation-id`, `correlationId`, `CorrelationID` and `correlation_id`. */
 function fold(name: string): string {

@@ -1,5 +1,5 @@
-import { ByteWriter } from '../../base/bytes.js';
-import type { LazyContent } from '../../core/ports/lazy-content.js';
+import { ByteWriter } from '../../base/bytes.ts';
+import type { LazyContent } from '../../core/ports/lazy-content.ts';
 
 const CHUNK_BYTES = 256 * 1024;
 /** A larger body gets a buffer of its own, so that little of a chunk stays unused. */

@@ -1,5 +1,5 @@
-import { RecentIds } from './recent-ids.js';
-import { NO_EVENT, type Slot, type TraceEntry } from './slot.js';
+import { RecentIds } from './recent-ids.ts';
+import { NO_EVENT, type Slot, type TraceEntry } from './slot.ts';
 
 /** The outcome of a publish is linked to it if fewer than this many other publishes came between. */
 const PUBLICATIONS_MAX = 1 << 17;

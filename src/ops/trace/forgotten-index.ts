@@ -1,5 +1,5 @@
-import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.js';
-import type { TracedEvent } from './slot.js';
+import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../core/ports/observer.ts';
+import type { TracedEvent } from './slot.ts';
 
 /** With more channels than this, any channel may have lost any event. */
 const CHANNELS_MAX = 10_000;

@@ -1,5 +1,5 @@
-import { oneLine } from '../../base/terminal-text.js';
-import type { Json } from '../api/responses/json.js';
+import { oneLine } from '../../base/terminal-text.ts';
+import type { Json } from '../api/responses/json.ts';
 
 type TraceEvent = Omit<
   Json<'MessageEvent'>,

@@ -1,10 +1,10 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { MessageEvent } from '../../core/ports/observer.js';
-import { INSPECTED_MAX } from '../../core/waiting-types.js';
-import type { Json } from '../api/responses/json.js';
-import type { Tracer } from './tracer.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { MessageEvent } from '../../core/ports/observer.ts';
+import { INSPECTED_MAX } from '../../core/waiting-types.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { Tracer } from './tracer.ts';
 
 /** Most logs that one call asks about. The messages in further ones get the code `unknown`. */
 const LOGS_MAX = 200;

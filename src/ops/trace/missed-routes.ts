@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MissedRoute, MissedRoutes } from '../../core/ports/observer.js';
-import { cluesOf } from './shared-ids.js';
-import { eventOf, type TraceEntry, type TracedEvent } from './slot.js';
-import type { TraceStore } from './store.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MissedRoute, MissedRoutes } from '../../core/ports/observer.ts';
+import { cluesOf } from './shared-ids.ts';
+import { eventOf, type TraceEntry, type TracedEvent } from './slot.ts';
+import type { TraceStore } from './store.ts';
 
 /** How many routes one question may have compared with their messages. Older publishes are then listed without their misses. */
 const COMPARED_MAX = 20_000;

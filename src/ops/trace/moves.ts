@@ -1,4 +1,4 @@
-import type { TracedEvent } from './slot.js';
+import type { TracedEvent } from './slot.ts';
 
 /**
  * A route or an operator moves a message to a topic by publishing it there, and learns its new id only afterwards. This gives that

@@ -1,8 +1,8 @@
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvent } from '../../core/ports/observer.js';
-import { ROUTE_LABEL_PREFIX, routeLabel, type RouteRecord } from '../routes/records.js';
-import type { CopyWaiting } from './waiting.js';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEvent } from '../../core/ports/observer.ts';
+import { ROUTE_LABEL_PREFIX, routeLabel, type RouteRecord } from '../routes/records.ts';
+import type { CopyWaiting } from './waiting.ts';
 
 export interface WaitingRoute {
   readonly record: RouteRecord;

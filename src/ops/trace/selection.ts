@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib';
-import { globMatcher } from '../../base/glob.js';
-import type { MessageEvent } from '../../core/ports/observer.js';
-import { RecentIds } from './recent-ids.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { MessageEvent } from '../../core/ports/observer.ts';
+import { RecentIds } from './recent-ids.ts';
 
 /** Which messages are traced. */
 export interface TraceRule {

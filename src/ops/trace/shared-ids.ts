@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
-import type { Clues, TraceEntry, TracedEvent } from './slot.js';
-import type { TraceStore } from './store.js';
+import type { Clues, TraceEntry, TracedEvent } from './slot.ts';
+import type { TraceStore } from './store.ts';
 
 /*
  * Different messages can have one id: a client may use an id again, and the sender of a duplicate gets the id of the first message.

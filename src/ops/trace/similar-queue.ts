@@ -1,6 +1,6 @@
-import { closestName } from '../../input/files/suggest.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
+import { closestName } from '../../input/files/suggest.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 
 /** Most names that are compared with one queue's, and most similar queues that are asked for their consumers. */
 const NAMES_MAX = 5000;

@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { NO_TAGS, type Tags } from '../../core/message.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { NO_TAGS, type Tags } from '../../core/message.ts';
 import type {
   MessageContent,
   MessageEvent,
   PropertyTexts,
   ProtocolView,
   ContentDetails,
-} from '../../core/ports/observer.js';
-import type { Chunk } from './body-chunks.js';
-import type { ContentDecoder } from '../../core/ports/lazy-content.js';
-import { bufferOf } from '../../base/bytes.js';
+} from '../../core/ports/observer.ts';
+import type { Chunk } from './body-chunks.ts';
+import type { ContentDecoder } from '../../core/ports/lazy-content.ts';
+import { bufferOf } from '../../base/bytes.ts';
 
 /** An event as the store gives it out. */
 export type TracedEvent = Omit<

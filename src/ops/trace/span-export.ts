@@ -7,16 +7,16 @@ import {
   serviceNameEnvDetector,
 } from '@opentelemetry/resources';
 import { BatchSpanProcessor, TracerProvider, type SpanExporter } from '@opentelemetry/sdk-trace';
-import type { Log } from '../../base/log.js';
-import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { OtelSettings } from '../config/trace.js';
+import type { Log } from '../../base/log.ts';
+import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { OtelSettings } from '../config/trace.ts';
 import {
   batchOptionsFromVariables,
   samplerFromVariables,
   spanLimitsFromVariables,
-} from './span-variables.js';
-import { spanObserver } from './spans.js';
+} from './span-variables.ts';
+import { spanObserver } from './spans.ts';
 
 /** How long one export may take with its retries. An unreachable collector delays a stop by this much. */
 const EXPORT_TIMEOUT_MS = 3_000;

@@ -9,7 +9,7 @@ import {
   type Sampler,
   type SpanLimits,
 } from '@opentelemetry/sdk-trace';
-import type { Log } from '../../base/log.js';
+import type { Log } from '../../base/log.ts';
 
 const SAMPLER = 'OTEL_TRACES_SAMPLER';
 const RATIO = 'OTEL_TRACES_SAMPLER_ARG';

@@ -10,9 +10,9 @@ import {
 } from '@opentelemetry/api';
 import { W3CTraceContextPropagator } from '@opentelemetry/core';
 import { AWSXRAY_TRACE_ID_HEADER, AWSXRayPropagator } from '@opentelemetry/propagator-aws-xray';
-import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.js';
-import type { MessageEvent, MessageEventKind, MessageObserver } from '../../core/ports/observer.js';
-import { RecentIds } from './recent-ids.js';
+import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.ts';
+import type { MessageEvent, MessageEventKind, MessageObserver } from '../../core/ports/observer.ts';
+import { RecentIds } from './recent-ids.ts';
 
 interface Operation {
   readonly name: string;

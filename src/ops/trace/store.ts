@@ -1,9 +1,9 @@
-import type { ChannelName } from '../../core/channel-name.js';
-import { NO_TAGS } from '../../core/message.js';
-import type { MessageContent, MessageEvent, ProtocolView } from '../../core/ports/observer.js';
-import { BodyChunks, type Chunk } from './body-chunks.js';
-import { EventLinks } from './event-links.js';
-import { ForgottenIndex } from './forgotten-index.js';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { NO_TAGS } from '../../core/message.ts';
+import type { MessageContent, MessageEvent, ProtocolView } from '../../core/ports/observer.ts';
+import { BodyChunks, type Chunk } from './body-chunks.ts';
+import { EventLinks } from './event-links.ts';
+import { ForgottenIndex } from './forgotten-index.ts';
 import {
   bytesOf,
   contentIn,
@@ -17,8 +17,8 @@ import {
   type Slot,
   type TraceEntry,
   type TracedEvent,
-} from './slot.js';
-import { LazyContent } from '../../core/ports/lazy-content.js';
+} from './slot.ts';
+import { LazyContent } from '../../core/ports/lazy-content.ts';
 
 export type { KeptContent, TraceEntry, TracedEvent };
 

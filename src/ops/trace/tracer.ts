@@ -1,10 +1,10 @@
-import { globMatcher } from '../../base/glob.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvents, MessageObserver, ProtocolView } from '../../core/ports/observer.js';
-import type { TraceSettings } from '../config/trace.js';
-import { selectWithMisses } from './missed-routes.js';
-import { selectionOf, tracesAll, type TraceRule } from './selection.js';
-import { TraceStore, type Forgotten, type TracedEvent } from './store.js';
+import { globMatcher } from '../../base/glob.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEvents, MessageObserver, ProtocolView } from '../../core/ports/observer.ts';
+import type { TraceSettings } from '../config/trace.ts';
+import { selectWithMisses } from './missed-routes.ts';
+import { selectionOf, tracesAll, type TraceRule } from './selection.ts';
+import { TraceStore, type Forgotten, type TracedEvent } from './store.ts';
 
 /** A rule, and when it was set at run time. The configured rule has the time 0. */
 export type DatedRule = TraceRule & { readonly changedAt: number };

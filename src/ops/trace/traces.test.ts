@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.js';
-import type { ByteWriter } from '../../base/bytes.js';
-import { channelName } from '../../core/channel-name.js';
-import { LazyContent } from '../../core/ports/lazy-content.js';
-import { MessageEvents, type MessageEvent } from '../../core/ports/observer.js';
-import type { TraceStore } from './store.js';
-import { Tracer } from './tracer.js';
-import { Traces } from './traces.js';
-import { warningsOf } from './warnings.js';
+import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.ts';
+import type { ByteWriter } from '../../base/bytes.ts';
+import { channelName } from '../../core/channel-name.ts';
+import { LazyContent } from '../../core/ports/lazy-content.ts';
+import { MessageEvents, type MessageEvent } from '../../core/ports/observer.ts';
+import type { TraceStore } from './store.ts';
+import { Tracer } from './tracer.ts';
+import { Traces } from './traces.ts';
+import { warningsOf } from './warnings.ts';
 
 const SETTINGS = {
   enable: true,

@@ -1,13 +1,13 @@
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.js';
-import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.js';
-import { withMovesLinked } from './moves.js';
-import type { WaitingRoute } from './route-waits.js';
-import type { SearchAnswer, SearchQuestion } from './search/question.js';
-import type { TraceRule } from './selection.js';
-import type { Forgotten, TracedEvent } from './store.js';
-import type { DatedRule, TraceAnswer, TraceQuestion, Tracer } from './tracer.js';
-import { TRACE, TRACE_SEARCH } from '../services.js';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import { MESSAGE_EVENT_KINDS } from '../../core/ports/observer.ts';
+import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { withMovesLinked } from './moves.ts';
+import type { WaitingRoute } from './route-waits.ts';
+import type { SearchAnswer, SearchQuestion } from './search/question.ts';
+import type { TraceRule } from './selection.ts';
+import type { Forgotten, TracedEvent } from './store.ts';
+import type { DatedRule, TraceAnswer, TraceQuestion, Tracer } from './tracer.ts';
+import { TRACE, TRACE_SEARCH } from '../services.ts';
 
 /** Most events in one trace, and from one node in one answer. */
 export const TRACE_EVENTS_MAX = 10_000;
@@ -125,7 +125,7 @@ export class Traces {
 
   async #searchHere(question: SearchQuestion, timeMaxMs: number): Promise<SearchAnswer> {
     const [{ NodeSearch }, decoders] = await Promise.all([
-      import('./search/node-search.js'),
+      import('./search/node-search.ts'),
       this.#loadDecoders(question.clientId),
     ]);
     return new NodeSearch(this.tracer, decoders).answer(question, timeMaxMs);

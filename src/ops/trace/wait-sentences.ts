@@ -1,4 +1,4 @@
-import { STUCK_AFTER_MS, type Inspection, type Wait } from '../../core/waiting-types.js';
+import { STUCK_AFTER_MS, type Inspection, type Wait } from '../../core/waiting-types.ts';
 
 type Moment = Pick<Inspection, 'now' | 'terms'>;
 

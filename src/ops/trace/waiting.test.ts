@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { message, named, Partitions } from '../../../test/support/core/peer-brokers.js';
-import { OpenGate, PolicyGate, type Client } from '../../core/access/gatekeeper.js';
-import { AccessPolicy } from '../../core/access/policy.js';
-import { BrokerError } from '../../core/errors.js';
-import { PLAIN_VIEW, type MessageEvent } from '../../core/ports/observer.js';
-import type { ConsumeRequest, QueueSettings, ReceiveRequest } from '../../core/queue-types.js';
-import { waitingOf } from './waiting.js';
-import { NO_HOST } from '../../core/access/resource.js';
+import { message, named, Partitions } from '../../../test/support/core/peer-brokers.ts';
+import { OpenGate, PolicyGate, type Client } from '../../core/access/gatekeeper.ts';
+import { AccessPolicy } from '../../core/access/policy.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { PLAIN_VIEW, type MessageEvent } from '../../core/ports/observer.ts';
+import type { ConsumeRequest, QueueSettings, ReceiveRequest } from '../../core/queue-types.ts';
+import { waitingOf } from './waiting.ts';
+import { NO_HOST } from '../../core/access/resource.ts';
 
 const channel = named('q');
 const connection = { id: 'test-1', address: '192.0.2.7:4000', name: 'billing-1', library: 'client/1.0' };

@@ -1,13 +1,13 @@
-import { nextTurn } from '../../base/turn.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { ConsumerConnection, MessageEvent } from '../../core/ports/observer.js';
-import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../core/waiting-types.js';
-import { isAdministrator } from '../../connectors/kit/access/administrator.js';
-import type { Json } from '../api/responses/json.js';
-import { similarConsumedQueue } from './similar-queue.js';
-import { isStuck, sentenceOf } from './wait-sentences.js';
+import { nextTurn } from '../../base/turn.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { ConsumerConnection, MessageEvent } from '../../core/ports/observer.ts';
+import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../core/waiting-types.ts';
+import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
+import type { Json } from '../api/responses/json.ts';
+import { similarConsumedQueue } from './similar-queue.ts';
+import { isStuck, sentenceOf } from './wait-sentences.ts';
 
 /** Most queues that one call inspects. The copies in further queues get the code `unknown`. */
 const QUEUES_MAX = 200;

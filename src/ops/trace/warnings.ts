@@ -1,5 +1,5 @@
-import type { TraceRule } from './selection.js';
-import type { Trace } from './traces.js';
+import type { TraceRule } from './selection.ts';
+import type { Trace } from './traces.ts';
 
 /** Says why events may be missing. */
 export function warningsOf(

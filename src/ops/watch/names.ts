@@ -1,16 +1,16 @@
-import { inSlices } from '../../base/slices.js';
-import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../connectors/kit/resources/resources.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import { RESOURCE_KINDS } from '../../core/access/resource.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { closestName } from '../../input/files/suggest.js';
-import { nodeIdOf } from '../resources/graph.js';
-import { resolveAddress } from '../resources/resolve-address.js';
-import { routingOf } from '../resources/view.js';
-import { ChannelPattern, type Naming } from '../test-api/channel-pattern.js';
-import { spellingTest } from '../test-api/spellings.js';
-import type { WatchParts } from './types.js';
+import { inSlices } from '../../base/slices.ts';
+import { labelOf, type ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import { RESOURCE_KINDS } from '../../core/access/resource.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { closestName } from '../../input/files/suggest.ts';
+import { nodeIdOf } from '../resources/graph.ts';
+import { resolveAddress } from '../resources/resolve-address.ts';
+import { routingOf } from '../resources/view.ts';
+import { ChannelPattern, type Naming } from '../test-api/channel-pattern.ts';
+import { spellingTest } from '../test-api/spellings.ts';
+import type { WatchParts } from './types.ts';
 
 /** The names that are compared with a misspelt one. */
 const CANDIDATES_MAX = 2_000;

@@ -1,20 +1,20 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import { HELD_MESSAGE_BYTES, Holder } from '../../base/memory/holder.js';
-import { Slice } from '../../base/slices.js';
-import { nextTurn } from '../../base/turn.js';
-import { within } from '../../base/within.js';
-import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import type { MessageEvent, ProtocolView, ContentDetails } from '../../core/ports/observer.js';
-import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.js';
-import type { ChannelPattern } from '../test-api/channel-pattern.js';
-import { readPattern } from './names.js';
-import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchRequest } from './types.js';
-import type { Json } from '../api/responses/json.js';
-import { bodyJson, decodedJson } from '../messages/decode/decoded-json.js';
-import { NO_HOST } from '../../core/access/resource.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { HELD_MESSAGE_BYTES, Holder } from '../../base/memory/holder.ts';
+import { Slice } from '../../base/slices.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { within } from '../../base/within.ts';
+import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEvent, ProtocolView, ContentDetails } from '../../core/ports/observer.ts';
+import { runWaiting, type WaitingSteps } from '../messages/decode/waiting-steps.ts';
+import type { ChannelPattern } from '../test-api/channel-pattern.ts';
+import { readPattern } from './names.ts';
+import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchRequest } from './types.ts';
+import type { Json } from '../api/responses/json.ts';
+import { bodyJson, decodedJson } from '../messages/decode/decoded-json.ts';
+import { NO_HOST } from '../../core/access/resource.ts';
 
 const NO_BODY = 'Its body is not shown, because the broker moved it without reading it from the store.';
 

@@ -1,10 +1,10 @@
-import type { Clock } from '../../base/clock.js';
-import type { MemoryAccount } from '../../base/memory/account.js';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.js';
-import type { Gatekeeper } from '../../core/access/gatekeeper.js';
-import type { Broker } from '../../core/broker-api.js';
-import type { MessageEvents } from '../../core/ports/observer.js';
-import type { Json } from '../api/responses/json.js';
+import type { Clock } from '../../base/clock.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
+import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
+import type { Broker } from '../../core/broker-api.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
+import type { Json } from '../api/responses/json.ts';
 
 export const WATCH_LIMITS = {
   /** Open watches. Every node of a cluster takes part in each. */

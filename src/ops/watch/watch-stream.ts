@@ -1,11 +1,11 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import { within } from '../../base/within.js';
-import type { Client } from '../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../core/channel-name.js';
-import { BrokerError } from '../../core/errors.js';
-import type { Json } from '../api/responses/json.js';
-import { WATCH_LIMITS, type WatchAnswer, type WatchQuestion, type WatchRequest } from './types.js';
-import type { Watches } from './watches.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { within } from '../../base/within.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import { BrokerError } from '../../core/errors.ts';
+import type { Json } from '../api/responses/json.ts';
+import { WATCH_LIMITS, type WatchAnswer, type WatchQuestion, type WatchRequest } from './types.ts';
+import type { Watches } from './watches.ts';
 
 type Line = Json<'WatchLine'>;
 

@@ -1,8 +1,8 @@
-import { BrokerError } from '../../core/errors.js';
-import type { NodeBus } from '../../core/ports/node-bus.js';
-import type { NodeWatch } from './node-watch.js';
-import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchQuestion } from './types.js';
-import { WATCH } from '../services.js';
+import { BrokerError } from '../../core/errors.ts';
+import type { NodeBus } from '../../core/ports/node-bus.ts';
+import type { NodeWatch } from './node-watch.ts';
+import { WATCH_LIMITS, type WatchAnswer, type WatchParts, type WatchQuestion } from './types.ts';
+import { WATCH } from '../services.ts';
 
 const NOTHING: WatchAnswer = { isNew: false, messages: [], next: 0, warnings: [] };
 
@@ -51,7 +51,7 @@ export class Watches {
 
   async #start(question: WatchQuestion): Promise<void> {
     const { id } = question;
-    const [{ NodeWatch }, manager] = await Promise.all([import('./node-watch.js'), this.parts.open()]);
+    const [{ NodeWatch }, manager] = await Promise.all([import('./node-watch.ts'), this.parts.open()]);
     if (this.#isStopped) throw new BrokerError('draining', 'The broker is shutting down.');
     if (this.#open.has(id)) return;
     if (this.#open.size >= WATCH_LIMITS.watches)

@@ -1,14 +1,14 @@
 import rhea from 'rhea';
 import { describe, expect, it } from 'vitest';
-import { readState, stateValue, type DeliveryState } from './delivery-state.js';
-import { encodeMessage, messagePieces } from './message/build.js';
-import { readBody, readFields, readHeader, readProperties } from './message/read.js';
-import { BODY_SECTIONS_MAX, splitMessage } from './message/sections.js';
-import { readPlain } from './sasl.js';
-import { readCoordinatorRequest } from './transactions.js';
-import { decodeValue } from './types/decoder.js';
-import { encodeValue } from './types/encoder.js';
-import { as, NULL, of, type Value } from './types/value.js';
+import { readState, stateValue, type DeliveryState } from './delivery-state.ts';
+import { encodeMessage, messagePieces } from './message/build.ts';
+import { readBody, readFields, readHeader, readProperties } from './message/read.ts';
+import { BODY_SECTIONS_MAX, splitMessage } from './message/sections.ts';
+import { readPlain } from './sasl.ts';
+import { readCoordinatorRequest } from './transactions.ts';
+import { decodeValue } from './types/decoder.ts';
+import { encodeValue } from './types/encoder.ts';
+import { as, NULL, of, type Value } from './types/value.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const UUID = '00112233-4455-6677-8899-aabbccddeeff';

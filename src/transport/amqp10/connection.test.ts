@@ -1,21 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import { Rig, settled } from '../../../test/support/amqp10/rig.js';
+import { Rig, settled } from '../../../test/support/amqp10/rig.ts';
 import {
   attachFields,
   frameBytes,
   type WireOptions,
-} from '../../../test/support/protocol-helpers/amqp10-wire.js';
-import { deferred } from '../../base/deferred.js';
-import { ACCEPTED, RELEASED, stateValue } from './delivery-state.js';
-import type { Dialect, IncomingLink, LinkEnd } from './dialect.js';
-import { AMQP_HEADER, SASL_HEADER } from './frames/frame-reader.js';
-import type { Limits } from './limits.js';
-import { encodeMessage } from './message/build.js';
-import { readProperties } from './message/read.js';
-import { splitMessage } from './message/sections.js';
-import { REQUEST_LIMITS, RequestNodes, type RequestHandler } from './request-nodes.js';
-import { AmqpError, CONDITIONS } from './types/errors.js';
-import { as, NULL, of } from './types/value.js';
+} from '../../../test/support/protocol-helpers/amqp10-wire.ts';
+import { deferred } from '../../base/deferred.ts';
+import { ACCEPTED, RELEASED, stateValue } from './delivery-state.ts';
+import type { Dialect, IncomingLink, LinkEnd } from './dialect.ts';
+import { AMQP_HEADER, SASL_HEADER } from './frames/frame-reader.ts';
+import type { Limits } from './limits.ts';
+import { encodeMessage } from './message/build.ts';
+import { readProperties } from './message/read.ts';
+import { splitMessage } from './message/sections.ts';
+import { REQUEST_LIMITS, RequestNodes, type RequestHandler } from './request-nodes.ts';
+import { AmqpError, CONDITIONS } from './types/errors.ts';
+import { as, NULL, of } from './types/value.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const BYTE = Buffer.of(1);

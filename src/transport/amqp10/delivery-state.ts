@@ -1,6 +1,6 @@
-import { asUint, CODES, Composite, composite } from './types/composite.js';
-import { decodeError, type ErrorInfo } from './types/errors.js';
-import { as, NULL, of, optional, type Fields, type Value } from './types/value.js';
+import { asUint, CODES, Composite, composite } from './types/composite.ts';
+import { decodeError, type ErrorInfo } from './types/errors.ts';
+import { as, NULL, of, optional, type Fields, type Value } from './types/value.ts';
 
 /** How a delivery ended (sections 3.4 and 4.5.5). */
 export type Outcome =

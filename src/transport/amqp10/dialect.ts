@@ -6,12 +6,12 @@
  * If a callback throws or rejects with an `AmqpError`, the client gets that error. Any other error is logged and reported as internal.
  * An error ends the link whose callback it came from, or else the connection.
  */
-import type { DeliveryState, Outcome } from './delivery-state.js';
-import type { Limits } from './limits.js';
-import type { ErrorInfo } from './types/errors.js';
-import type { Fields, FieldsInput } from './types/value.js';
-import type { TransactionParts } from './transaction-parts.js';
-import type { PublishLedger, RecordedPublish } from '../publishes/publish-ledger.js';
+import type { DeliveryState, Outcome } from './delivery-state.ts';
+import type { Limits } from './limits.ts';
+import type { ErrorInfo } from './types/errors.ts';
+import type { Fields, FieldsInput } from './types/value.ts';
+import type { TransactionParts } from './transaction-parts.ts';
+import type { PublishLedger, RecordedPublish } from '../publishes/publish-ledger.ts';
 
 /** One connection's dialect. */
 export interface Dialect {

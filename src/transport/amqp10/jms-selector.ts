@@ -1,10 +1,10 @@
 /** The JMS selector in the source of a link. */
-import type { AttachRequest } from './dialect.js';
-import { readFields, readHeader, readProperties, type Header, type Properties } from './message/read.js';
-import type { Sections } from './message/sections.js';
-import { compileSelector } from './selector.js';
-import { AmqpError, CONDITIONS } from './types/errors.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from './types/value.js';
+import type { AttachRequest } from './dialect.ts';
+import { readFields, readHeader, readProperties, type Header, type Properties } from './message/read.ts';
+import type { Sections } from './message/sections.ts';
+import { compileSelector } from './selector.ts';
+import { AmqpError, CONDITIONS } from './types/errors.ts';
+import { as, NO_FIELDS, of, type Fields, type Value } from './types/value.ts';
 
 const SELECTOR = 'apache.org:selector-filter:string';
 const SELECTOR_CODE = 0x0000_468c_0000_0004n;

@@ -1,5 +1,5 @@
-import { BrokerError, isOutage } from '../../core/errors.js';
-import { AmqpError, CONDITIONS } from './types/errors.js';
+import { BrokerError, isOutage } from '../../core/errors.ts';
+import { AmqpError, CONDITIONS } from './types/errors.ts';
 
 /** What the client is told of an error that a dialect has thrown. Undefined for an internal error. */
 export function refusalOf(thrown: unknown): AmqpError | undefined {

@@ -1,10 +1,10 @@
-import { ACCEPTED, type DeliveryState } from './delivery-state.js';
-import type { AttachAnswer, IncomingDelivery, IncomingLink, Link, OutgoingLink, Sender } from './dialect.js';
-import { messagePieces, type MessageParts } from './message/build.js';
-import { readBody, readFields, readProperties, type Body, type Properties } from './message/read.js';
-import { splitMessage } from './message/sections.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.js';
-import type { Fields } from './types/value.js';
+import { ACCEPTED, type DeliveryState } from './delivery-state.ts';
+import type { AttachAnswer, IncomingDelivery, IncomingLink, Link, OutgoingLink, Sender } from './dialect.ts';
+import { messagePieces, type MessageParts } from './message/build.ts';
+import { readBody, readFields, readProperties, type Body, type Properties } from './message/read.ts';
+import { splitMessage } from './message/sections.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from './types/errors.ts';
+import type { Fields } from './types/value.ts';
 
 export const REQUEST_LIMITS = {
   /** The requests of one link that are answered at a time. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { compileSelector, SELECTOR_LIMITS } from './selector.js';
-import { of, type Value } from './types/value.js';
+import { compileSelector, SELECTOR_LIMITS } from './selector.ts';
+import { of, type Value } from './types/value.ts';
 
 const FIELDS = new Map<string, Value>([
   ['colour', of.string("red's 100%")],

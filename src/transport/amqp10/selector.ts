@@ -1,9 +1,9 @@
 /** The message selectors of JMS, with the additions of AMQP's SQL filters. A comparison with a missing or unlike value is unknown. */
-import { isLike, parseLike, type LikeDialect } from '../../base/like.js';
-import { StepBudget, StepLimitError } from '../../base/step-budget.js';
-import { decimalText } from './types/decimal.js';
-import { AmqpError, CONDITIONS } from './types/errors.js';
-import type { Value } from './types/value.js';
+import { isLike, parseLike, type LikeDialect } from '../../base/like.ts';
+import { StepBudget, StepLimitError } from '../../base/step-budget.ts';
+import { decimalText } from './types/decimal.ts';
+import { AmqpError, CONDITIONS } from './types/errors.ts';
+import type { Value } from './types/value.ts';
 
 /** `steps`: the characters that all `LIKE` tests of a selector may compare for one message. */
 export const SELECTOR_LIMITS = { characters: 4096, tokens: 256, steps: 1_000_000 } as const;

@@ -1,5 +1,5 @@
-import type { DeliveryState } from './delivery-state.js';
-import type { ErrorInfo } from './types/errors.js';
+import type { DeliveryState } from './delivery-state.ts';
+import type { ErrorInfo } from './types/errors.ts';
 
 const LOST: ErrorInfo = {
   condition: 'amqp:transaction:rollback',

@@ -1,8 +1,8 @@
-import { readTransactionId } from './delivery-state.js';
-import { readBody } from './message/read.js';
-import { splitMessage } from './message/sections.js';
-import { CODES, Composite } from './types/composite.js';
-import { AmqpError, CONDITIONS, decodeError } from './types/errors.js';
+import { readTransactionId } from './delivery-state.ts';
+import { readBody } from './message/read.ts';
+import { splitMessage } from './message/sections.ts';
+import { CODES, Composite } from './types/composite.ts';
+import { AmqpError, CONDITIONS, decodeError } from './types/errors.ts';
 
 /** A message to a coordinator (section 4.2). Settle a `declare` as `declared`, and a `discharge` as `accepted` or `rejected`. */
 export type CoordinatorRequest =

@@ -1,7 +1,7 @@
 import { Transform, type Readable } from 'node:stream';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.js';
-import { BrokerError } from '../../core/errors.js';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../base/body-budget.ts';
+import { BrokerError } from '../../core/errors.ts';
 
 /** Shorter bodies are not counted: the number of connections bounds them. */
 const UNCOUNTED_BYTES_MAX = 16 * 1024;

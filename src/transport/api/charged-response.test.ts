@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { createServer, type ServerResponse } from 'node:http';
 import { Duplex } from 'node:stream';
 import { expect, it } from 'vitest';
-import { Holder } from '../../base/memory/holder.js';
-import { nextTurn } from '../../base/turn.js';
-import { chargeOutput } from '../net/socket-memory.js';
-import { ChargedResponse } from './charged-response.js';
+import { Holder } from '../../base/memory/holder.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { chargeOutput } from '../net/socket-memory.ts';
+import { ChargedResponse } from './charged-response.ts';
 
 it('charges what a client has not read, after each write and at the end', async () => {
   const socket = new Duplex({ read() {}, write() {} });

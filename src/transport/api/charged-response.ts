@@ -1,5 +1,5 @@
 import { ServerResponse, type IncomingMessage } from 'node:http';
-import { measureOutput } from '../net/socket-memory.js';
+import { measureOutput } from '../net/socket-memory.ts';
 
 /** For Node's HTTP server: a response whose unsent bytes are charged to its connection. */
 export class ChargedResponse<

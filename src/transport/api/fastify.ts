@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import type { fastify, FastifyInstance, FastifyServerOptions } from 'fastify';
-import { nextTurn } from '../../base/turn.js';
+import { nextTurn } from '../../base/turn.ts';
 
 const require = createRequire(import.meta.url);
 

@@ -3,13 +3,13 @@ import type { Server } from 'node:http';
 import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import { silentLog } from '../../base/log.js';
-import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
-import { ApiListener, lazyApp, type ApiListenerOptions } from './listener.js';
-import { createFastify } from './fastify.js';
-import { isUpgrade } from './upgrades.js';
+import { ManualClock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import { silentLog } from '../../base/log.ts';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.ts';
+import { ApiListener, lazyApp, type ApiListenerOptions } from './listener.ts';
+import { createFastify } from './fastify.ts';
+import { isUpgrade } from './upgrades.ts';
 
 const OPTIONS: ApiListenerOptions = {
   host: '127.0.0.1',

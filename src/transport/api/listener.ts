@@ -1,22 +1,22 @@
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
-import type { MemoryAccount } from '../../base/memory/account.js';
-import { loadCode } from '../../base/lazy-code.js';
-import { nextTurn } from '../../base/turn.js';
-import type { Clock } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.js';
-import { headRequestOf } from '../browser-guard/node-request.js';
-import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
-import { loadFastifyInSteps } from './fastify.js';
-import type { ListenerName } from '../net/consumer-connection.js';
-import { TcpListener, type PeerConnection } from '../net/tcp-listener.js';
-import type { TlsSource } from '../net/tls-gate.js';
-import { inputOf } from '../net/connection-input.js';
-import { ChargedResponse } from './charged-response.js';
-import { isWebSocketHandshake, serveUpgrades } from './upgrades.js';
-import { joinScope, scopeOf } from '../net/connection-scope.js';
+import type { MemoryAccount } from '../../base/memory/account.ts';
+import { loadCode } from '../../base/lazy-code.ts';
+import { nextTurn } from '../../base/turn.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { browserGuard, type BrowserSettings, type GetKind } from '../browser-guard/guard.ts';
+import { headRequestOf } from '../browser-guard/node-request.ts';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.ts';
+import { loadFastifyInSteps } from './fastify.ts';
+import type { ListenerName } from '../net/consumer-connection.ts';
+import { TcpListener, type PeerConnection } from '../net/tcp-listener.ts';
+import type { TlsSource } from '../net/tls-gate.ts';
+import { inputOf } from '../net/connection-input.ts';
+import { ChargedResponse } from './charged-response.ts';
+import { isWebSocketHandshake, serveUpgrades } from './upgrades.ts';
+import { joinScope, scopeOf } from '../net/connection-scope.ts';
 
 const HTTP_LIMITS = {
   headersTimeout: DEFAULT_HTTP_LIMITS.headersTimeoutMs,

@@ -1,7 +1,7 @@
 /** WebSockets on one path of Node's HTTP server. */
 import { ServerResponse, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import type { Socket } from 'node:net';
-import { eventsOf } from '../net/connection-scope.js';
+import { eventsOf } from '../net/connection-scope.ts';
 
 /** Whether the request's socket is no longer read as HTTP. */
 export function isUpgrade(request: IncomingMessage): boolean {

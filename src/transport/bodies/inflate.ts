@@ -1,6 +1,6 @@
 import { createGunzip, gunzipSync } from 'node:zlib';
-import type { BodyBudget } from '../../base/body-budget.js';
-import { GrowingBuffer } from '../../base/growing-buffer.js';
+import type { BodyBudget } from '../../base/body-budget.ts';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
 
 const INFLATE_LIMITS = {
   /** Output that is produced on the event loop: this many bytes for each compressed one, up to a maximum. */

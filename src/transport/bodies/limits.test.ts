@@ -2,11 +2,11 @@ import { gzipSync } from 'node:zlib';
 import { fromJson, toBinary } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema, StructSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { BodyBudget } from '../../base/body-budget.js';
-import { inflate } from './inflate.js';
-import { closingQuote, jsonLimitProblem } from '../../base/json-limits.js';
-import { requireFewFields } from './protobuf-limits.js';
+import { ManualClock } from '../../base/clock.ts';
+import { BodyBudget } from '../../base/body-budget.ts';
+import { inflate } from './inflate.ts';
+import { closingQuote, jsonLimitProblem } from '../../base/json-limits.ts';
+import { requireFewFields } from './protobuf-limits.ts';
 
 describe('limits on JSON', () => {
   const problem = (text: string): string | undefined =>

@@ -1,13 +1,13 @@
 import { ScalarType, type DescField, type DescMessage } from '@bufbuild/protobuf';
-import { MalformedMessage, ProtobufReader } from '../../base/protobuf/reader.js';
+import { MalformedMessage, ProtobufReader } from '../../base/protobuf/reader.ts';
 import {
   WIRE_FIXED32,
   WIRE_FIXED64,
   WIRE_GROUP,
   WIRE_LENGTH,
   WIRE_VARINT,
-} from '../../base/protobuf/tags.js';
-import { GrpcError, status } from '../grpc/status-codes.js';
+} from '../../base/protobuf/tags.ts';
+import { GrpcError, status } from '../grpc/status-codes.ts';
 
 /** Messages inside each other; protobuf's own default. */
 const DEPTH_MAX = 100;

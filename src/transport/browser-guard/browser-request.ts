@@ -1,6 +1,6 @@
-import { isLoopbackHost } from '../net/loopback.js';
-import type { HeadRequest } from '../http/head-step.js';
-import { originOf, type PageOrigin } from './origins.js';
+import { isLoopbackHost } from '../net/loopback.ts';
+import type { HeadRequest } from '../http/head-step.ts';
+import { originOf, type PageOrigin } from './origins.ts';
 
 /** Programs whose User-Agent begins like a browser's. */
 const NOT_A_BROWSER = /PowerShell|compatible;/;

@@ -1,4 +1,4 @@
-import type { HeadRequest } from '../http/head-step.js';
+import type { HeadRequest } from '../http/head-step.ts';
 
 /** What CORS answers say to a page that is allowed (https://fetch.spec.whatwg.org/#http-cors-protocol). */
 export interface CorsSettings {

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { hostname } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../base/log.js';
-import { browserGuard, type GetKind, type GuardedPort } from './guard.js';
-import { DEFAULT_CORS } from './cors.js';
-import { isOriginList } from './origins.js';
+import { silentLog } from '../../base/log.ts';
+import { browserGuard, type GetKind, type GuardedPort } from './guard.ts';
+import { DEFAULT_CORS } from './cors.ts';
+import { isOriginList } from './origins.ts';
 
 type Headers = Readonly<Record<string, string>>;
 

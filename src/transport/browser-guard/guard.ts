@@ -1,13 +1,13 @@
 import { isIP } from 'node:net';
 import { hostname as machineName } from 'node:os';
-import type { Log } from '../../base/log.js';
-import { BrowserRequest, mayBeFromBrowser } from './browser-request.js';
-import { corsHeaders, DEFAULT_CORS, preflightHeaders, type CorsSettings } from './cors.js';
-import { OriginList, type PageOrigin } from './origins.js';
-import type { HeadRequest } from '../http/head-step.js';
-import { isLoopbackHost } from '../net/loopback.js';
-import { isSecure } from '../net/tls-gate.js';
-import { refuseOwnRequest, type OwnPorts } from '../outgoing/own-ports.js';
+import type { Log } from '../../base/log.ts';
+import { BrowserRequest, mayBeFromBrowser } from './browser-request.ts';
+import { corsHeaders, DEFAULT_CORS, preflightHeaders, type CorsSettings } from './cors.ts';
+import { OriginList, type PageOrigin } from './origins.ts';
+import type { HeadRequest } from '../http/head-step.ts';
+import { isLoopbackHost } from '../net/loopback.ts';
+import { isSecure } from '../net/tls-gate.ts';
+import { refuseOwnRequest, type OwnPorts } from '../outgoing/own-ports.ts';
 
 /**
  * What a GET request does, which decides who may make it:

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { HeadRequest } from '../http/head-step.js';
+import type { HeadRequest } from '../http/head-step.ts';
 
 /** A request of Node's HTTP server, as the browser guard sees it. */
 export function headRequestOf(request: IncomingMessage, response: ServerResponse): HeadRequest {

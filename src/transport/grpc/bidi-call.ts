@@ -1,9 +1,9 @@
-import { GrowingBuffer } from '../../base/growing-buffer.js';
-import { status } from './status-codes.js';
-import { DEFAULT_FRAME_BYTES } from '../http2/protocol.js';
-import { Call } from './call.js';
-import type { BidiCall, StreamCallEvent } from './handlers.js';
-import { Listeners } from './listeners.js';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
+import { status } from './status-codes.ts';
+import { DEFAULT_FRAME_BYTES } from '../http2/protocol.ts';
+import { Call } from './call.ts';
+import type { BidiCall, StreamCallEvent } from './handlers.ts';
+import { Listeners } from './listeners.ts';
 
 /** A message that has yet to be inflated. */
 interface Compressed {

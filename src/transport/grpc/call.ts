@@ -1,16 +1,16 @@
-import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../../base/body-budget.js';
-import { inflate, InflateError } from '../bodies/inflate.js';
-import { GrpcError, status, type GrpcStatus } from './status-codes.js';
-import { fieldOf, type RequestHead } from '../http2/request-head.js';
-import type { Http2Stream, StreamServer } from '../http2/stream.js';
-import type { CallContext } from './context.js';
-import type { CallMetadata } from './handlers.js';
-import { OK_TRAILERS, RESPONSE_HEADERS, statusOnly, statusTrailers } from './header-blocks.js';
-import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.js';
-import type { Route } from './route.js';
-import type { ConsumerConnection } from '../../core/ports/observer.js';
-import { connectionOf } from '../net/consumer-connection.js';
-import { BrokerError, describeError } from '../../core/errors.js';
+import { OVER_BUDGET_TEXT, type BodyClaim, type BodySender } from '../../base/body-budget.ts';
+import { inflate, InflateError } from '../bodies/inflate.ts';
+import { GrpcError, status, type GrpcStatus } from './status-codes.ts';
+import { fieldOf, type RequestHead } from '../http2/request-head.ts';
+import type { Http2Stream, StreamServer } from '../http2/stream.ts';
+import type { CallContext } from './context.ts';
+import type { CallMetadata } from './handlers.ts';
+import { OK_TRAILERS, RESPONSE_HEADERS, statusOnly, statusTrailers } from './header-blocks.ts';
+import { MESSAGE_HEAD_BYTES, MessageReader, tooLarge } from './message-reader.ts';
+import type { Route } from './route.ts';
+import type { ConsumerConnection } from '../../core/ports/observer.ts';
+import { connectionOf } from '../net/consumer-connection.ts';
+import { BrokerError, describeError } from '../../core/errors.ts';
 
 /** A scratch buffer for the message prefix. The stream copies it during `write`. */
 const messageHead = Buffer.alloc(MESSAGE_HEAD_BYTES);

@@ -5,20 +5,20 @@ import { connect, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
-import { SystemClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
 import {
   createGrpcListener,
   type GrpcListener,
   type GrpcListenerOptions,
-} from '../../../test/support/harness/listeners.js';
-import type { MethodDefinition } from './service-definition.js';
-import { status } from './status-codes.js';
-import { encodeFrame, encodeSettings } from '../http2/frames.js';
-import { encodeHeaders } from '../http2/hpack-encoder.js';
-import { PREFACE } from '../http2/protocol.js';
-import type { BidiCall, ServerStreamCall, UnaryCall } from './handlers.js';
+} from '../../../test/support/harness/listeners.ts';
+import type { MethodDefinition } from './service-definition.ts';
+import { status } from './status-codes.ts';
+import { encodeFrame, encodeSettings } from '../http2/frames.ts';
+import { encodeHeaders } from '../http2/hpack-encoder.ts';
+import { PREFACE } from '../http2/protocol.ts';
+import type { BidiCall, ServerStreamCall, UnaryCall } from './handlers.ts';
 
 const bytes = { encode: (value: Uint8Array) => value, decode: (value: Uint8Array) => value };
 const number = {

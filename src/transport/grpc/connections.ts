@@ -1,20 +1,20 @@
 import type { Socket } from 'node:net';
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import { peerTimeout } from '../../base/peer-timeout.js';
-import type { Log } from '../../base/log.js';
-import { BodyBudget } from '../../base/body-budget.js';
-import type { GrpcStatus } from './status-codes.js';
-import type { PlainRequests } from './plain-request.js';
-import { GrpcServer } from './server.js';
-import { Http2Connection } from '../http2/connection.js';
-import { HTTP2_LIMITS } from '../http2/limits.js';
-import { looksLikeHttp1, PrefaceReader } from '../http2/preface.js';
-import type { CredentialCheck } from '../net/credentials.js';
-import type { PeerConnection } from '../net/tcp-listener.js';
-import { peerNameOf, type TlsSource } from '../net/tls-gate.js';
-import type { OversizeCall } from './context.js';
-import { inputOf } from '../net/connection-input.js';
-import { eventsOf, scopeOf } from '../net/connection-scope.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { peerTimeout } from '../../base/peer-timeout.ts';
+import type { Log } from '../../base/log.ts';
+import { BodyBudget } from '../../base/body-budget.ts';
+import type { GrpcStatus } from './status-codes.ts';
+import type { PlainRequests } from './plain-request.ts';
+import { GrpcServer } from './server.ts';
+import { Http2Connection } from '../http2/connection.ts';
+import { HTTP2_LIMITS } from '../http2/limits.ts';
+import { looksLikeHttp1, PrefaceReader } from '../http2/preface.ts';
+import type { CredentialCheck } from '../net/credentials.ts';
+import type { PeerConnection } from '../net/tcp-listener.ts';
+import { peerNameOf, type TlsSource } from '../net/tls-gate.ts';
+import type { OversizeCall } from './context.ts';
+import { inputOf } from '../net/connection-input.ts';
+import { eventsOf, scopeOf } from '../net/connection-scope.ts';
 
 /** The limits of a gRPC listener. Those of each connection are in `HTTP2_LIMITS`. */
 const GRPC_LIMITS = {

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import type { Log } from '../../base/log.js';
-import type { BodyBudget } from '../../base/body-budget.js';
-import type { Deadlines } from './deadlines.js';
-import type { BrokerError } from '../../core/errors.js';
-import type { Shown } from '../net/credentials.js';
+import type { Log } from '../../base/log.ts';
+import type { BodyBudget } from '../../base/body-budget.ts';
+import type { Deadlines } from './deadlines.ts';
+import type { BrokerError } from '../../core/errors.ts';
+import type { Shown } from '../net/credentials.ts';
 
 /** A request message that was over the limit. */
 export interface OversizeCall {

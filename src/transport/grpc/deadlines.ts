@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../base/clock.js';
-import { DeadlineHeap } from '../../base/deadline-heap.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { DeadlineHeap } from '../../base/deadline-heap.ts';
 
 /** Something that has a deadline. */
 export interface Expiring {

@@ -1,5 +1,5 @@
-import type { GrpcStatus } from './status-codes.js';
-import type { ConsumerConnection } from '../../core/ports/observer.js';
+import type { GrpcStatus } from './status-codes.ts';
+import type { ConsumerConnection } from '../../core/ports/observer.ts';
 
 /** The request's header fields and the caller's certificate name. */
 export interface CallMetadata {

@@ -1,5 +1,5 @@
-import { status, type GrpcStatus } from './status-codes.js';
-import { encodeHeaders } from '../http2/hpack-encoder.js';
+import { status, type GrpcStatus } from './status-codes.ts';
+import { encodeHeaders } from '../http2/hpack-encoder.ts';
 
 const RESPONSE_FIELDS = [
   [':status', '200'],

@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { connect as connectHttp2, constants } from 'node:http2';
 import { Client, credentials } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
-import { SystemClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { FlowWriter, type BidiCall, type UnaryCall } from './service-calls.js';
-import { createGrpcListener, type GrpcListener } from '../../../test/support/harness/listeners.js';
-import type { MessageCodec, MethodDefinition } from './service-definition.js';
-import { HTTP2_LIMITS } from '../http2/limits.js';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { FlowWriter, type BidiCall, type UnaryCall } from './service-calls.ts';
+import { createGrpcListener, type GrpcListener } from '../../../test/support/harness/listeners.ts';
+import type { MessageCodec, MethodDefinition } from './service-definition.ts';
+import { HTTP2_LIMITS } from '../http2/limits.ts';
 
 /** A client's initial stream window (RFC 9113, section 6.9.2). */
 const INITIAL_WINDOW_BYTES = 65_535;

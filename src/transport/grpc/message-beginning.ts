@@ -1,6 +1,6 @@
 import { BinaryReader, WireType } from '@bufbuild/protobuf/wire';
-import { NO_TAGS } from '../../core/message.js';
-import type { MessageContent } from '../../core/ports/observer.js';
+import { NO_TAGS } from '../../core/message.ts';
+import type { MessageContent } from '../../core/ports/observer.ts';
 
 /* Reads the beginning of a protobuf message whose rest was never received. */
 

@@ -1,5 +1,5 @@
-import { GrowingBuffer } from '../../base/growing-buffer.js';
-import { GrpcError, status } from './status-codes.js';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
+import { GrpcError, status } from './status-codes.ts';
 
 /** The prefix of each message: the compressed flag and the length. */
 export const MESSAGE_HEAD_BYTES = 5;

@@ -1,5 +1,5 @@
-import type { Http2Stream, StreamServer } from '../http2/stream.js';
-import { plainHeaders } from './header-blocks.js';
+import type { Http2Stream, StreamServer } from '../http2/stream.ts';
+import { plainHeaders } from './header-blocks.ts';
 
 const UNSUPPORTED_MEDIA_TYPE = 415;
 const TEXT = Buffer.from('This port speaks gRPC.\n');

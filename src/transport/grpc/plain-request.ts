@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
-import type { Log } from '../../base/log.js';
-import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.js';
-import { GrowingBuffer } from '../../base/growing-buffer.js';
-import { replyOverBudget, type HeadRequest, type HeadStep } from '../http/head-step.js';
-import { encodeHeaders } from '../http2/hpack-encoder.js';
-import { fieldOf, type RequestHead } from '../http2/request-head.js';
-import type { Http2Stream, StreamServer } from '../http2/stream.js';
-import type { WholeRequest } from '../http/whole-request.js';
+import type { Log } from '../../base/log.ts';
+import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.ts';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
+import { replyOverBudget, type HeadRequest, type HeadStep } from '../http/head-step.ts';
+import { encodeHeaders } from '../http2/hpack-encoder.ts';
+import { fieldOf, type RequestHead } from '../http2/request-head.ts';
+import type { Http2Stream, StreamServer } from '../http2/stream.ts';
+import type { WholeRequest } from '../http/whole-request.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_BODY = Buffer.alloc(0);

@@ -1,17 +1,17 @@
 import { create, toBinary, type DescFile, type MessageInitShape } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
-import { FlowWriter } from './service-calls.js';
-import { protobufCodec, requestCodec, type ServiceDefinition } from './service-definition.js';
-import { status, type StatusCode } from './status-codes.js';
+import { FlowWriter } from './service-calls.ts';
+import { protobufCodec, requestCodec, type ServiceDefinition } from './service-definition.ts';
+import { status, type StatusCode } from './status-codes.ts';
 import {
   file_grpc_reflection_v1_reflection,
   ServerReflectionRequestSchema,
   ServerReflectionResponseSchema,
   type ServerReflectionRequest,
   type ServerReflectionResponse,
-} from './gen/grpc/reflection/v1/reflection_pb.js';
-import type { BidiCall, ServiceHandlers } from './handlers.js';
+} from './gen/grpc/reflection/v1/reflection_pb.ts';
+import type { BidiCall, ServiceHandlers } from './handlers.ts';
 
 /** A .proto file as the reflection service describes it. */
 interface ReflectedFile {

@@ -1,10 +1,10 @@
-import { fieldOf, type RequestHead } from '../http2/request-head.js';
-import { status, type GrpcStatus } from './status-codes.js';
-import type { MethodDefinition } from './service-definition.js';
-import type { CredentialCheck } from '../net/credentials.js';
-import type { AnyHandler } from './handlers.js';
-import type { Compression } from './message-reader.js';
-import { timeoutMs } from './timeout.js';
+import { fieldOf, type RequestHead } from '../http2/request-head.ts';
+import { status, type GrpcStatus } from './status-codes.ts';
+import type { MethodDefinition } from './service-definition.ts';
+import type { CredentialCheck } from '../net/credentials.ts';
+import type { AnyHandler } from './handlers.ts';
+import type { Compression } from './message-reader.ts';
+import { timeoutMs } from './timeout.ts';
 
 /** A method and its handler. */
 export interface ServedMethod {

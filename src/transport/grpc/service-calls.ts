@@ -1,7 +1,7 @@
-import { BrokerError, kindForClient, TooLarge, type ErrorKind } from '../../core/errors.js';
-import { chosenError, dropsConnection } from '../../core/ports/faults.js';
-import { status, type GrpcStatus, type StatusCode } from './status-codes.js';
-import type { StreamCallEvent } from './handlers.js';
+import { BrokerError, kindForClient, TooLarge, type ErrorKind } from '../../core/errors.ts';
+import { chosenError, dropsConnection } from '../../core/ports/faults.ts';
+import { status, type GrpcStatus, type StatusCode } from './status-codes.ts';
+import type { StreamCallEvent } from './handlers.ts';
 
 export type {
   AnyHandler,
@@ -11,7 +11,7 @@ export type {
   ServiceHandlers,
   UnaryCall,
   UnaryHandler,
-} from './handlers.js';
+} from './handlers.ts';
 
 /** A connector's mapping from every error kind to a gRPC status code. */
 export type GrpcErrorTable = Readonly<Record<ErrorKind, StatusCode>>;

@@ -5,7 +5,7 @@ import {
   type DescService,
   type MessageShape,
 } from '@bufbuild/protobuf';
-import { requireFewFields } from '../bodies/protobuf-limits.js';
+import { requireFewFields } from '../bodies/protobuf-limits.ts';
 
 /** The most fields in a request, counted over all nesting levels. A hand-written codec is much cheaper per field. */
 export const REQUEST_FIELDS_MAX = { generated: 25_000, handMade: 330_000 } as const;

@@ -1,8 +1,8 @@
-import { GrpcError, status } from './status-codes.js';
-import { Call } from './call.js';
-import { Cancellation } from './cancellation.js';
-import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.js';
-import { Listeners } from './listeners.js';
+import { GrpcError, status } from './status-codes.ts';
+import { Call } from './call.ts';
+import { Cancellation } from './cancellation.ts';
+import type { ServerStreamCall, StreamCallEvent, UnaryCall } from './handlers.ts';
+import { Listeners } from './listeners.ts';
 
 /**
  * Many clients half-close a call in a separate frame just after its message. Up to this many bytes of such waiting

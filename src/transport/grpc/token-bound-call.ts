@@ -1,6 +1,6 @@
-import type { UnaryCall } from './service-calls.js';
-import type { GrpcStatus } from './status-codes.js';
-import type { CallMetadata } from './handlers.js';
+import type { UnaryCall } from './service-calls.ts';
+import type { GrpcStatus } from './status-codes.ts';
+import type { CallMetadata } from './handlers.ts';
 
 /**
  * A unary call that fails if its token expires while it waits, as in a long poll. The token is watched only once the

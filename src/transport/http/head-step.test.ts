@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
-import { SystemClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { createGrpcListener } from '../../../test/support/harness/listeners.js';
-import { inOrder, type HeadStep } from './head-step.js';
-import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
-import { HttpListener } from '../../../test/support/harness/listeners.js';
-import type { WholeRequest } from './whole-request.js';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { createGrpcListener } from '../../../test/support/harness/listeners.ts';
+import { inOrder, type HeadStep } from './head-step.ts';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.ts';
+import { HttpListener } from '../../../test/support/harness/listeners.ts';
+import type { WholeRequest } from './whole-request.ts';
 
 const common = { host: '127.0.0.1', port: 0, clock: new SystemClock(), log: silentLog };
 const handlers = {

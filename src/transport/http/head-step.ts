@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { OVER_BUDGET_TEXT } from '../../base/body-budget.js';
+import { OVER_BUDGET_TEXT } from '../../base/body-budget.ts';
 
 /** An HTTP request whose headers have arrived, in any HTTP version. Nothing of its body has been read yet. */
 export interface HeadRequest {

@@ -2,13 +2,13 @@ import { connect } from 'node:net';
 import { request, Agent } from 'node:http';
 import type { Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../../test/support/harness/internal-errors.js';
-import { SystemClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { DEFAULT_HTTP_LIMITS } from '../http1/limits.js';
-import { HttpListener } from '../../../test/support/harness/listeners.js';
-import type { HttpExchange } from '../http1/exchange.js';
-import type { HttpLimits } from '../http1/limits.js';
+import { allowInternalErrors } from '../../../test/support/harness/internal-errors.ts';
+import { SystemClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { DEFAULT_HTTP_LIMITS } from '../http1/limits.ts';
+import { HttpListener } from '../../../test/support/harness/listeners.ts';
+import type { HttpExchange } from '../http1/exchange.ts';
+import type { HttpLimits } from '../http1/limits.ts';
 
 const open: { stop(): Promise<void> }[] = [];
 

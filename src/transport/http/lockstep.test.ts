@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { Lockstep } from './lockstep.js';
+import { Lockstep } from './lockstep.ts';
 
 it('runs the requests of one tick through each stage together, in order', async () => {
   const lockstep = new Lockstep();

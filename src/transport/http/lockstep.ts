@@ -1,4 +1,4 @@
-import { nextTurn } from '../../base/turn.js';
+import { nextTurn } from '../../base/turn.ts';
 
 const NOW = Promise.resolve();
 

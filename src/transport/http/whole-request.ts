@@ -1,5 +1,5 @@
-import type { Slice } from '../../base/slices.js';
-import type { HeadRequest } from './head-step.js';
+import type { Slice } from '../../base/slices.ts';
+import type { HeadRequest } from './head-step.ts';
 
 /** One whole HTTP request, and the way to answer it once: what does not depend on the version it came by. */
 export interface WholeRequest extends HeadRequest {

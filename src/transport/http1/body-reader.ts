@@ -1,7 +1,7 @@
-import { GrowingBuffer } from '../../base/growing-buffer.js';
-import { CLASS_OF_BYTE, CR, FIELD, LF, SEMICOLON } from './characters.js';
-import { CHUNKED } from './framing.js';
-import { HttpRefusal } from './refusal.js';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
+import { CLASS_OF_BYTE, CR, FIELD, LF, SEMICOLON } from './characters.ts';
+import { CHUNKED } from './framing.ts';
+import { HttpRefusal } from './refusal.ts';
 
 /** Hexadecimal digits of a chunk's size. */
 const SIZE_DIGITS_MAX = 8;

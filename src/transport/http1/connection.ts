@@ -1,15 +1,15 @@
 import type { Socket } from 'node:net';
-import { Slice } from '../../base/slices.js';
-import type { Clock } from '../../base/clock.js';
-import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.js';
-import { HttpExchange, type Detached, type ExchangeConnection } from './exchange.js';
-import type { HttpLimits } from './limits.js';
-import { ResponseBuffer } from './response-buffer.js';
-import { HttpRefusal, type RefusalStatus } from './refusal.js';
-import { RequestParser, type ParsedRequest } from './request-parser.js';
-import { CONTINUE, type ResponseHeads } from './response.js';
-import { inputOf, type ConnectionInput, type PauseReason } from '../net/connection-input.js';
-import { eventsOf } from '../net/connection-scope.js';
+import { Slice } from '../../base/slices.ts';
+import type { Clock } from '../../base/clock.ts';
+import type { BodyBudget, BodyClaim, BodySender } from '../../base/body-budget.ts';
+import { HttpExchange, type Detached, type ExchangeConnection } from './exchange.ts';
+import type { HttpLimits } from './limits.ts';
+import { ResponseBuffer } from './response-buffer.ts';
+import { HttpRefusal, type RefusalStatus } from './refusal.ts';
+import { RequestParser, type ParsedRequest } from './request-parser.ts';
+import { CONTINUE, type ResponseHeads } from './response.ts';
+import { inputOf, type ConnectionInput, type PauseReason } from '../net/connection-input.ts';
+import { eventsOf } from '../net/connection-scope.ts';
 
 /** What the connections of one server share. */
 export interface ConnectionHost {

@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Slice } from '../../base/slices.js';
-import type { WholeRequest } from '../http/whole-request.js';
-import { Pieces } from './pieces.js';
-import type { RequestHead } from './request-head.js';
-import { inputOf } from '../net/connection-input.js';
+import type { Slice } from '../../base/slices.ts';
+import type { WholeRequest } from '../http/whole-request.ts';
+import { Pieces } from './pieces.ts';
+import type { RequestHead } from './request-head.ts';
+import { inputOf } from '../net/connection-input.ts';
 
 /** What an exchange needs from its connection. */
 export interface ExchangeConnection {

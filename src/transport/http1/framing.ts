@@ -1,5 +1,5 @@
-import { HttpRefusal } from './refusal.js';
-import type { RequestHead } from './request-head.js';
+import { HttpRefusal } from './refusal.ts';
+import type { RequestHead } from './request-head.ts';
 
 /** How a request's body is delimited, and what the client asks of the connection. */
 export interface Framing {

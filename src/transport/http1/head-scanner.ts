@@ -1,6 +1,6 @@
-import { CLASS_OF_BYTE, COLON, CR, FIELD, LF, SPACE, TAB, TARGET, TOKEN } from './characters.js';
-import { HttpRefusal } from './refusal.js';
-import { RequestHead } from './request-head.js';
+import { CLASS_OF_BYTE, COLON, CR, FIELD, LF, SPACE, TAB, TARGET, TOKEN } from './characters.ts';
+import { HttpRefusal } from './refusal.ts';
+import { RequestHead } from './request-head.ts';
 
 /** The longest method name that is accepted. */
 const METHOD_BYTES_MAX = 32;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Pieces } from './pieces.js';
+import { Pieces } from './pieces.ts';
 
 describe('a body in pieces', () => {
   it('is written in order at the given offset, with the size that it reported', () => {

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HttpRefusal } from './refusal.js';
-import { RequestParser } from './request-parser.js';
-import type { RequestParserLimits } from './request-parser.js';
+import { HttpRefusal } from './refusal.ts';
+import { RequestParser } from './request-parser.ts';
+import type { RequestParserLimits } from './request-parser.ts';
 
 const LIMITS: RequestParserLimits = { headerBytesMax: 8_192, bodyBytesMax: 1_000 };
 

@@ -1,8 +1,8 @@
-import { GrowingBuffer } from '../../base/growing-buffer.js';
-import { BodyReader } from './body-reader.js';
-import { CHUNKED, framingOf, type Framing } from './framing.js';
-import { HeadScanner } from './head-scanner.js';
-import type { RequestHead } from './request-head.js';
+import { GrowingBuffer } from '../../base/growing-buffer.ts';
+import { BodyReader } from './body-reader.ts';
+import { CHUNKED, framingOf, type Framing } from './framing.ts';
+import { HeadScanner } from './head-scanner.ts';
+import type { RequestHead } from './request-head.ts';
 
 export interface RequestParserLimits {
   /** Request line and fields together. */

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { writeOutput } from '../net/socket-memory.js';
+import { writeOutput } from '../net/socket-memory.ts';
 
 /** Collects the responses of one event-loop tick and writes them together. */
 export class ResponseBuffer {

@@ -1,14 +1,14 @@
 import type { Socket } from 'node:net';
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { BodyBudget } from '../../base/body-budget.js';
-import { replyOverBudget, type HeadStep } from '../http/head-step.js';
-import { Http1Connection, type ConnectionHost } from './connection.js';
-import type { HttpExchange } from './exchange.js';
-import type { HttpLimits } from './limits.js';
-import { ResponseHeads } from './response.js';
-import { scopeOf } from '../net/connection-scope.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { BodyBudget } from '../../base/body-budget.ts';
+import { replyOverBudget, type HeadStep } from '../http/head-step.ts';
+import { Http1Connection, type ConnectionHost } from './connection.ts';
+import type { HttpExchange } from './exchange.ts';
+import type { HttpLimits } from './limits.ts';
+import { ResponseHeads } from './response.ts';
+import { scopeOf } from '../net/connection-scope.ts';
 
 export interface Http1ServerOptions {
   readonly limits: HttpLimits;

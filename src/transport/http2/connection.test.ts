@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import { connect, type ClientHttp2Session, type IncomingHttpHeaders } from 'node:http2';
 import { createServer, type AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { Http2Connection } from './connection.js';
-import { encodeHeaders } from './hpack-encoder.js';
-import { HTTP2_LIMITS } from './limits.js';
-import { PrefaceReader } from './preface.js';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { Http2Connection } from './connection.ts';
+import { encodeHeaders } from './hpack-encoder.ts';
+import { HTTP2_LIMITS } from './limits.ts';
+import { PrefaceReader } from './preface.ts';
 
 /** Node's client, connected to a server that answers every request with 204. */
 async function connectClient(headerTableSize: number): Promise<ClientHttp2Session> {

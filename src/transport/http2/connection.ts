@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { holderOf } from '../../base/memory/holder.js';
-import { SlicedInput } from '../net/sliced-input.js';
-import { NumberMap } from '../../base/number-map.js';
-import type { Clock, Timer } from '../../base/clock.js';
-import type { Log } from '../../base/log.js';
-import { FloodGuard } from './flood-guard.js';
+import { holderOf } from '../../base/memory/holder.ts';
+import { SlicedInput } from '../net/sliced-input.ts';
+import { NumberMap } from '../../base/number-map.ts';
+import type { Clock, Timer } from '../../base/clock.ts';
+import type { Log } from '../../base/log.ts';
+import { FloodGuard } from './flood-guard.ts';
 import {
   encodeGoaway,
   encodePing,
@@ -16,13 +16,13 @@ import {
   uint31,
   uint32,
   type FrameSink,
-} from './frames.js';
-import { HeaderBlocks, type HeaderBlock } from './header-blocks.js';
-import { HpackDecoder, type HeaderList } from './hpack-decoder.js';
-import { KeepAlive } from './keep-alive.js';
-import type { Http2Limits } from './limits.js';
-import { FrameBuffer } from './frame-buffer.js';
-import { readSettings } from './peer-settings.js';
+} from './frames.ts';
+import { HeaderBlocks, type HeaderBlock } from './header-blocks.ts';
+import { HpackDecoder, type HeaderList } from './hpack-decoder.ts';
+import { KeepAlive } from './keep-alive.ts';
+import type { Http2Limits } from './limits.ts';
+import { FrameBuffer } from './frame-buffer.ts';
+import { readSettings } from './peer-settings.ts';
 import {
   ConnectionError,
   DEFAULT_WINDOW_BYTES,
@@ -31,12 +31,12 @@ import {
   FrameType,
   Setting,
   WINDOW_BYTES_MAX,
-} from './protocol.js';
-import { areRegular, requestHead, type RequestHead } from './request-head.js';
-import { RecentIds } from './recent-ids.js';
-import { Http2Stream, type StreamPort, type StreamServer } from './stream.js';
-import { inputOf, type ConnectionInput } from '../net/connection-input.js';
-import type { Slice } from '../../base/slices.js';
+} from './protocol.ts';
+import { areRegular, requestHead, type RequestHead } from './request-head.ts';
+import { RecentIds } from './recent-ids.ts';
+import { Http2Stream, type StreamPort, type StreamServer } from './stream.ts';
+import { inputOf, type ConnectionInput } from '../net/connection-input.ts';
+import type { Slice } from '../../base/slices.ts';
 
 export interface Http2ConnectionOptions {
   readonly socket: Socket;

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { writeOutput } from '../net/socket-memory.js';
+import { writeOutput } from '../net/socket-memory.ts';
 
 const BLOCK_BYTES = 64 * 1024;
 /** Free blocks kept for all connections together. */

@@ -9,7 +9,7 @@ import {
   encodeWindowUpdate,
   FrameParser,
   SETTINGS_ACK,
-} from './frames.js';
+} from './frames.ts';
 
 type Found =
   | { type: 'data'; id: number; bytes: string; flow: number; end: boolean }

@@ -1,5 +1,5 @@
-import type { Slice } from '../../base/slices.js';
-import { ConnectionError, ErrorCode, Flag, FRAME_HEAD_BYTES, FrameType } from './protocol.js';
+import type { Slice } from '../../base/slices.ts';
+import { ConnectionError, ErrorCode, Flag, FRAME_HEAD_BYTES, FrameType } from './protocol.ts';
 
 /** Receives the parsed frames in order. An exception from a method propagates out of `push`. */
 export interface FrameSink {

@@ -1,6 +1,6 @@
-import { uint31, withoutPadding } from './frames.js';
-import type { Http2Limits } from './limits.js';
-import { ConnectionError, ErrorCode, Flag } from './protocol.js';
+import { uint31, withoutPadding } from './frames.ts';
+import type { Http2Limits } from './limits.ts';
+import { ConnectionError, ErrorCode, Flag } from './protocol.ts';
 
 /** A whole header block, to be decoded. */
 export interface HeaderBlock {

@@ -1,6 +1,6 @@
-import { FIELD_OVERHEAD_BYTES, HeaderTable } from './hpack-table.js';
-import { decodeHuffman } from './huffman.js';
-import { ConnectionError, ErrorCode } from './protocol.js';
+import { FIELD_OVERHEAD_BYTES, HeaderTable } from './hpack-table.ts';
+import { decodeHuffman } from './huffman.ts';
+import { ConnectionError, ErrorCode } from './protocol.ts';
 
 /** A decoded header block: names and values, alternately, in the order sent. Never changed. */
 export interface HeaderList {

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { HpackDecoder } from './hpack-decoder.js';
-import { encodeHeaders, integer } from './hpack-encoder.js';
-import { decodeHuffman, HUFFMAN_CODES, huffmanCodeLength } from './huffman.js';
+import { HpackDecoder } from './hpack-decoder.ts';
+import { encodeHeaders, integer } from './hpack-encoder.ts';
+import { decodeHuffman, HUFFMAN_CODES, huffmanCodeLength } from './huffman.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const decoder = (tableBytesMax = 4096, listBytesMax = 65_536): HpackDecoder =>

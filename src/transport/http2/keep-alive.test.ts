@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { KeepAlive } from './keep-alive.js';
-import { HTTP2_LIMITS } from './limits.js';
+import { KeepAlive } from './keep-alive.ts';
+import { HTTP2_LIMITS } from './limits.ts';
 
 const { keepaliveMs, keepaliveTimeoutMs, handshakeMs } = HTTP2_LIMITS;
 

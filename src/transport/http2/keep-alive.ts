@@ -1,4 +1,4 @@
-import type { Http2Limits } from './limits.js';
+import type { Http2Limits } from './limits.ts';
 
 /** Ticks come about once a second, so a gap this long means that the process was stalled. */
 const STALL_MS = 5_000;

@@ -1,4 +1,4 @@
-import { uint32 } from './frames.js';
+import { uint32 } from './frames.ts';
 import {
   ConnectionError,
   DEFAULT_FRAME_BYTES,
@@ -6,7 +6,7 @@ import {
   FRAME_BYTES_MAX,
   Setting,
   WINDOW_BYTES_MAX,
-} from './protocol.js';
+} from './protocol.ts';
 
 const SETTING_BYTES = 6;
 

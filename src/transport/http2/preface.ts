@@ -1,4 +1,4 @@
-import { PREFACE } from './protocol.js';
+import { PREFACE } from './protocol.ts';
 
 /** The protocol that a connection's first bytes indicate. `rest` holds the bytes after the preface. */
 export type Greeting =

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { requestHead, type RequestHead } from './request-head.js';
+import { requestHead, type RequestHead } from './request-head.ts';
 
 const VALID = { ':method': 'POST', ':scheme': 'http', ':path': '/', ':authority': 'localhost' };
 

@@ -1,4 +1,4 @@
-import type { HeaderList } from './hpack-decoder.js';
+import type { HeaderList } from './hpack-decoder.ts';
 
 /** The header fields of a request, checked (RFC 9113, section 8.3). */
 export interface RequestHead {

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { HTTP2_LIMITS } from './limits.js';
-import { Http2Stream, type StreamPort } from './stream.js';
+import { HTTP2_LIMITS } from './limits.ts';
+import { Http2Stream, type StreamPort } from './stream.ts';
 
 describe('an HTTP/2 stream', () => {
   // Node's client closes its connection after a thousand such frames.

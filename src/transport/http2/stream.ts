@@ -1,8 +1,8 @@
-import type { Slice } from '../../base/slices.js';
-import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.js';
-import { withTableSizeUpdate } from './hpack-encoder.js';
-import type { Http2Limits } from './limits.js';
-import type { FrameBuffer } from './frame-buffer.js';
+import type { Slice } from '../../base/slices.ts';
+import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.ts';
+import { withTableSizeUpdate } from './hpack-encoder.ts';
+import type { Http2Limits } from './limits.ts';
+import type { FrameBuffer } from './frame-buffer.ts';
 import {
   DEFAULT_FRAME_BYTES,
   ErrorCode,
@@ -10,7 +10,7 @@ import {
   FRAME_HEAD_BYTES,
   FrameType,
   WINDOW_BYTES_MAX,
-} from './protocol.js';
+} from './protocol.ts';
 
 /** The handler of one stream. */
 export interface StreamServer {

@@ -2,9 +2,9 @@
 import { X509Certificate } from 'node:crypto';
 import { isIP, isIPv6, SocketAddress, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { ForwardedSocket } from './forwarded-socket.js';
-import { isLoopbackHost } from './loopback.js';
-import type { TlsSource } from './tls-gate.js';
+import { ForwardedSocket } from './forwarded-socket.ts';
+import { isLoopbackHost } from './loopback.ts';
+import type { TlsSource } from './tls-gate.ts';
 
 /** A certificate's host names, wildcards and IP addresses, in its own order. */
 export function certifiedHosts({ subjectAltName = '' }: X509Certificate): readonly string[] {

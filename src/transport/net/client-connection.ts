@@ -1,4 +1,4 @@
-import type { PauseReason } from './connection-input.js';
+import type { PauseReason } from './connection-input.ts';
 
 /** An open connection of a client. */
 export interface ClientConnection {

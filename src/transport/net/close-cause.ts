@@ -1,5 +1,5 @@
-import type { Holder } from '../../base/memory/holder.js';
-import type { OutputPosition } from '../../base/memory/output-progress.js';
+import type { Holder } from '../../base/memory/holder.ts';
+import type { OutputPosition } from '../../base/memory/output-progress.ts';
 
 type CloseCause = 'disconnected' | 'interrupted' | 'unconfirmed';
 

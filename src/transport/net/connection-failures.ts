@@ -1,5 +1,5 @@
-import type { Holder } from '../../base/memory/holder.js';
-import type { ClientFailure } from '../../core/ports/setbacks.js';
+import type { Holder } from '../../base/memory/holder.ts';
+import type { ClientFailure } from '../../core/ports/setbacks.ts';
 
 /** `user` and `name` are needed only where the protocol's session does not describe its connection. */
 export interface ConnectionFailure extends Pick<ClientFailure, 'cause' | 'reason'> {

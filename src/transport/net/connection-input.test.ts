@@ -1,7 +1,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { nextTurn } from '../../base/turn.js';
-import { inputOf } from './connection-input.js';
+import { nextTurn } from '../../base/turn.ts';
+import { inputOf } from './connection-input.ts';
 
 function open() {
   const read: string[] = [];

@@ -2,8 +2,8 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
-import type { Log } from '../../base/log.js';
-import { leavesSharedStateIntact } from './shared-state.js';
+import type { Log } from '../../base/log.ts';
+import { leavesSharedStateIntact } from './shared-state.ts';
 
 /** Timers, ticks and promises inherit the scope in which they were made. */
 const current = new AsyncLocalStorage<ConnectionScope | undefined>();

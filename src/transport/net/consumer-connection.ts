@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import { holderOf, linkHolder } from '../../base/memory/holder.js';
-import type { ConsumerConnection } from '../../core/ports/observer.js';
-import { connectionId, peerAddress } from './client-connection.js';
-import { UNKNOWN_HOST, type Origin } from '../../core/access/resource.js';
-import { noteForwarded } from '../../core/ports/forwarding-nodes.js';
-import { ForwardedSocket } from './forwarded-socket.js';
+import { holderOf, linkHolder } from '../../base/memory/holder.ts';
+import type { ConsumerConnection } from '../../core/ports/observer.ts';
+import { connectionId, peerAddress } from './client-connection.ts';
+import { UNKNOWN_HOST, type Origin } from '../../core/access/resource.ts';
+import { noteForwarded } from '../../core/ports/forwarding-nodes.ts';
+import { ForwardedSocket } from './forwarded-socket.ts';
 
 /** A client's name for its connection or its library is cut to this length. */
 const TEXT_LENGTH_MAX = 200;

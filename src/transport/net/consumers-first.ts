@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 // These waits are part of every stop, so they cannot depend on a clock that an embedding program may hold still.
 import { setTimeout } from 'node:timers/promises';
-import { hasWaitingSlices } from '../../base/slices.js';
-import { inputOf } from './connection-input.js';
+import { hasWaitingSlices } from '../../base/slices.ts';
+import { inputOf } from './connection-input.ts';
 
 /** The longest wait for consumers to settle what they hold. No deliveries reach them meanwhile. */
 const SETTLE_MS_MAX = 1_000;

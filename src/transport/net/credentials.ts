@@ -1,4 +1,4 @@
-import type { Origin } from '../../core/access/resource.js';
+import type { Origin } from '../../core/access/resource.ts';
 
 /** What a peer showed of itself. */
 export interface Shown {

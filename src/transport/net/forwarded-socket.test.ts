@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { createServer, get } from 'node:http';
 import { describe, expect, it } from 'vitest';
-import { memoryStreams, type MemoryStream } from '../../../test/support/cluster/memory-bus.js';
-import { ForwardedSocket, type ConnectionOrigin } from './forwarded-socket.js';
-import { isSecure, peerNameOf, type TlsSource } from './tls-gate.js';
+import { memoryStreams, type MemoryStream } from '../../../test/support/cluster/memory-bus.ts';
+import { ForwardedSocket, type ConnectionOrigin } from './forwarded-socket.ts';
+import { isSecure, peerNameOf, type TlsSource } from './tls-gate.ts';
 
 const ORIGIN: ConnectionOrigin = {
   remoteAddress: '192.0.2.7',

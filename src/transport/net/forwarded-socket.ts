@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import type { LeaseHolder } from '../../core/reclaim-types.js';
+import type { LeaseHolder } from '../../core/reclaim-types.ts';
 
 /** Carries the bytes of one connection between two nodes, in order. */
 export interface Carrier {

@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, it, vi } from 'vitest';
-import { SystemClock } from '../../base/clock.js';
-import { LEAVING, LeavingConnections } from './leaving-connections.js';
-import { TcpListener } from './tcp-listener.js';
+import { SystemClock } from '../../base/clock.ts';
+import { LEAVING, LeavingConnections } from './leaving-connections.ts';
+import { TcpListener } from './tcp-listener.ts';
 
 it('closes no forwarded connection while a consumer on another listener can still acknowledge', async () => {
   const events = [];

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { dismissConsumers, type DrainablePeer } from './consumers-first.js';
+import { dismissConsumers, type DrainablePeer } from './consumers-first.ts';
 
 /** Emitted on a forwarded socket whose forwarding is about to end, with the `LeavingConnections` that it must join. */
 export const LEAVING = Symbol('leaving');

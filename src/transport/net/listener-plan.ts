@@ -1,6 +1,6 @@
-import type { Log } from '../../base/log.js';
-import type { TcpListener } from './tcp-listener.js';
-import type { TlsSource } from './tls-gate.js';
+import type { Log } from '../../base/log.ts';
+import type { TcpListener } from './tcp-listener.ts';
+import type { TlsSource } from './tls-gate.ts';
 
 /** The errors of a port that another program has, or that the system has reserved. */
 const PORT_TAKEN: ReadonlySet<string | undefined> = new Set(['EADDRINUSE', 'EACCES']);

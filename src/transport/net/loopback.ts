@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { plainAddress } from '../outgoing/address-kind.js';
+import { plainAddress } from '../outgoing/address-kind.ts';
 
 /** Whether a host name or an IP address always means this machine. An IPv6 address may be in brackets. */
 export function isLoopbackHost(host: string): boolean {

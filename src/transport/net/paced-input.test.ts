@@ -5,9 +5,9 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { BULK_LIMITS, BulkInput } from '../../base/memory/bulk-input.js';
-import { paceInput } from './paced-input.js';
-import { inputOf } from './connection-input.js';
+import { BULK_LIMITS, BulkInput } from '../../base/memory/bulk-input.ts';
+import { paceInput } from './paced-input.ts';
+import { inputOf } from './connection-input.ts';
 
 const LARGE = randomBytes(2 << 20);
 let now = 0;

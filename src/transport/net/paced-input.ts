@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import type { BulkInput } from '../../base/memory/bulk-input.js';
-import { inputOf } from './connection-input.js';
-import { eventsOf } from './connection-scope.js';
+import type { BulkInput } from '../../base/memory/bulk-input.ts';
+import { inputOf } from './connection-input.ts';
+import { eventsOf } from './connection-scope.ts';
 
 /** Input within this burst and rate never waits. The burst is less than one full read of a socket. */
 const BURST_BYTES = 48 * 1024;

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it } from 'vitest';
-import { MemoryStream } from '../../../test/support/amqp10/memory-stream.js';
-import { ManualClock } from '../../base/clock.js';
-import { silentLog } from '../../base/log.js';
-import { nextTurn } from '../../base/turn.js';
-import { SHARED_PORT_LIMITS } from './shared-port.js';
-import { TcpListener } from './tcp-listener.js';
+import { MemoryStream } from '../../../test/support/amqp10/memory-stream.ts';
+import { ManualClock } from '../../base/clock.ts';
+import { silentLog } from '../../base/log.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { SHARED_PORT_LIMITS } from './shared-port.ts';
+import { TcpListener } from './tcp-listener.ts';
 
 function sharedListener(connectionsMax = 0) {
   const clock = new ManualClock();

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../base/clock.js';
-import { peerTimeout } from '../../base/peer-timeout.js';
-import { inputOf } from './connection-input.js';
-import { eventsOf } from './connection-scope.js';
+import type { Clock } from '../../base/clock.ts';
+import { peerTimeout } from '../../base/peer-timeout.ts';
+import { inputOf } from './connection-input.ts';
+import { eventsOf } from './connection-scope.ts';
 
 export const SHARED_PORT_LIMITS = {
   /** A connection that has not shown its protocol after this long is closed. */

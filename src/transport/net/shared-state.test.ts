@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ROOT } from '../../base/stack-modules.js';
-import { BrokerError } from '../../core/errors.js';
-import { leavesSharedStateIntact } from './shared-state.js';
+import { ROOT } from '../../base/stack-modules.ts';
+import { BrokerError } from '../../core/errors.ts';
+import { leavesSharedStateIntact } from './shared-state.ts';
 
 const CATCHER = 'transport/net/connection-scope';
 const SESSION = 'connectors/mqtt/connection/connection';

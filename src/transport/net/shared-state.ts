@@ -1,4 +1,4 @@
-import { modulesOnStack, UNKNOWN_MODULE } from '../../base/stack-modules.js';
+import { modulesOnStack, UNKNOWN_MODULE } from '../../base/stack-modules.ts';
 
 /** The modules that keep state for all clients, by the start of their names. Nobody knows what is left of it once one was interrupted. */
 const SHARED_STATE = [

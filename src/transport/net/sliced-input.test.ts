@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { shortenSlices } from '../../../test/support/core/short-slices.js';
-import { SlicedInput } from './sliced-input.js';
-import { inputOf } from './connection-input.js';
+import { shortenSlices } from '../../../test/support/core/short-slices.ts';
+import { SlicedInput } from './sliced-input.ts';
+import { inputOf } from './connection-input.ts';
 
 it('input that has to wait keeps its order, pauses the socket, and is handled before the end', async () => {
   shortenSlices(1);

@@ -1,5 +1,5 @@
-import { Slice } from '../../base/slices.js';
-import type { ConnectionInput, PauseReason } from './connection-input.js';
+import { Slice } from '../../base/slices.ts';
+import type { ConnectionInput, PauseReason } from './connection-input.ts';
 
 /** This much is still read while input waits, so that a client's last frames are not lost if it then resets the connection. */
 const READ_AHEAD_BYTES = 64 * 1024;

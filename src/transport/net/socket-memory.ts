@@ -1,10 +1,10 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import type { MemoryAccount } from '../../base/memory/account.js';
-import { findHolder, Holder, linkHolder } from '../../base/memory/holder.js';
-import { peerAddress } from './client-connection.js';
-import { paceInput } from './paced-input.js';
-import { eventsOf, scopeOf } from './connection-scope.js';
+import type { MemoryAccount } from '../../base/memory/account.ts';
+import { findHolder, Holder, linkHolder } from '../../base/memory/holder.ts';
+import { peerAddress } from './client-connection.ts';
+import { paceInput } from './paced-input.ts';
+import { eventsOf, scopeOf } from './connection-scope.ts';
 
 type WriteCallback = (error?: Error | null) => void;
 

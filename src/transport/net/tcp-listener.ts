@@ -1,22 +1,22 @@
 import type { EventEmitter } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { realTime, type Clock } from '../../base/clock.js';
-import { deferred } from '../../base/deferred.js';
-import type { Log } from '../../base/log.js';
-import type { MemoryAccount } from '../../base/memory/account.js';
-import { logRefusal } from '../../base/refusal-log.js';
-import { within } from '../../base/within.js';
-import { bind } from './bind.js';
-import { connectionId, peerAddress, type ClientConnection } from './client-connection.js';
-import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.js';
-import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.js';
-import { chargeSocket } from './socket-memory.js';
-import { TlsGate, type TlsSource } from './tls-gate.js';
-import { inputOf } from './connection-input.js';
-import type { DrainablePeer } from './consumers-first.js';
-import { LEAVING, type LeavingConnections } from './leaving-connections.js';
-import type { OutageMode } from '../../core/ports/faults.js';
-import { eventsOf, openScope } from './connection-scope.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import { deferred } from '../../base/deferred.ts';
+import type { Log } from '../../base/log.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
+import { logRefusal } from '../../base/refusal-log.ts';
+import { within } from '../../base/within.ts';
+import { bind } from './bind.ts';
+import { connectionId, peerAddress, type ClientConnection } from './client-connection.ts';
+import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.ts';
+import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.ts';
+import { chargeSocket } from './socket-memory.ts';
+import { TlsGate, type TlsSource } from './tls-gate.ts';
+import { inputOf } from './connection-input.ts';
+import type { DrainablePeer } from './consumers-first.ts';
+import { LEAVING, type LeavingConnections } from './leaving-connections.ts';
+import type { OutageMode } from '../../core/ports/faults.ts';
+import { eventsOf, openScope } from './connection-scope.ts';
 
 /** One client of a TCP listener: what the listener needs to drain and stop it. */
 export interface PeerConnection extends DrainablePeer {

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
 import { createServer, TLSSocket, type PeerCertificate, type Server as TlsServer } from 'node:tls';
-import type { Clock, Timer } from '../../base/clock.js';
-import { peerTimeout } from '../../base/peer-timeout.js';
-import type { Log } from '../../base/log.js';
-import { logRefusal } from '../../base/refusal-log.js';
-import { ForwardedSocket } from './forwarded-socket.js';
-import { inputOf } from './connection-input.js';
-import { eventsOf } from './connection-scope.js';
+import type { Clock, Timer } from '../../base/clock.ts';
+import { peerTimeout } from '../../base/peer-timeout.ts';
+import type { Log } from '../../base/log.ts';
+import { logRefusal } from '../../base/refusal-log.ts';
+import { ForwardedSocket } from './forwarded-socket.ts';
+import { inputOf } from './connection-input.ts';
+import { eventsOf } from './connection-scope.ts';
 
 /** PEM texts. */
 export interface TlsCredentials {

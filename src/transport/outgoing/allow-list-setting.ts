@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { inDev, onLoopback, setting } from '../../input/schemas/settings.js';
-import { parseAllowList } from './allow-list.js';
+import { inDev, onLoopback, setting } from '../../input/schemas/settings.ts';
+import { parseAllowList } from './allow-list.ts';
 
 /** The setting that lists the hosts that the broker may call. `what` completes "Hosts that" in its description. */
 export function allowListSetting(what: string, devDefault = 'loopback,private') {

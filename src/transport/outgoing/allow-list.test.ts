@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseAllowList } from './allow-list.js';
+import { parseAllowList } from './allow-list.ts';
 
 function allows(list: string, address: string): boolean {
   return parseAllowList(list)?.allowsAddress(address) ?? false;

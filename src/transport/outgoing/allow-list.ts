@@ -1,5 +1,5 @@
 import { BlockList, isIP } from 'node:net';
-import { addressKind, holds, plainAddress } from './address-kind.js';
+import { addressKind, holds, plainAddress } from './address-kind.ts';
 
 /** The hosts that the broker may call, as parsed by `parseAllowList`. */
 export interface AllowList {

@@ -1,5 +1,5 @@
 import { lookup as resolve, type LookupAddress, type LookupOptions } from 'node:dns';
-import type { AllowList } from './allow-list.js';
+import type { AllowList } from './allow-list.ts';
 
 export type Lookup = (
   host: string,

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
-import { parseAllowList, type AllowList } from './allow-list.js';
-import { allowedLookup, type Lookup } from './allowed-lookup.js';
-import { OWN_PORT, type OwnPorts } from './own-ports.js';
+import { parseAllowList, type AllowList } from './allow-list.ts';
+import { allowedLookup, type Lookup } from './allowed-lookup.ts';
+import { OWN_PORT, type OwnPorts } from './own-ports.ts';
 
 /** Whom the broker may call by HTTP. */
 export interface CallRules {

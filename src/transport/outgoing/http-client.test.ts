@@ -4,12 +4,12 @@ import { createServer as createTls } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { generate } from 'selfsigned';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock, SystemClock } from '../../base/clock.js';
-import type { Clock } from '../../base/clock.js';
-import { parseAllowList } from './allow-list.js';
-import type { AllowList } from './allow-list.js';
-import { OutgoingHttp } from './http-client.js';
-import type { OutgoingPost, PostOutcome } from './http-client.js';
+import { ManualClock, SystemClock } from '../../base/clock.ts';
+import type { Clock } from '../../base/clock.ts';
+import { parseAllowList } from './allow-list.ts';
+import type { AllowList } from './allow-list.ts';
+import { OutgoingHttp } from './http-client.ts';
+import type { OutgoingPost, PostOutcome } from './http-client.ts';
 
 const servers: Server[] = [];
 const clients: OutgoingHttp[] = [];

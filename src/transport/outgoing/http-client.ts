@@ -2,11 +2,11 @@ import { Agent, request as httpRequest } from 'node:http';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
-import { realTime, type Clock } from '../../base/clock.js';
-import { nextTurn } from '../../base/turn.js';
-import { decodeUriLeniently } from '../../base/percent.js';
-import { LOOP_HEADER, OWN_PORT, STATUS_LOOP } from './own-ports.js';
-import { addressRefusal, hostOf, lookupFor, portOf, type CallRules } from './call-rules.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { decodeUriLeniently } from '../../base/percent.ts';
+import { LOOP_HEADER, OWN_PORT, STATUS_LOOP } from './own-ports.ts';
+import { addressRefusal, hostOf, lookupFor, portOf, type CallRules } from './call-rules.ts';
 
 export interface OutgoingHttpOptions extends CallRules {
   readonly clock: Clock;

@@ -1,4 +1,4 @@
-import type { HeadRequest } from '../http/head-step.js';
+import type { HeadRequest } from '../http/head-step.ts';
 
 /** Tells the broker's own ports from other servers. Whoever could make the broker call them would act with the broker's place in the network. */
 export interface OwnPorts {

@@ -1,4 +1,4 @@
-import type { MessageEvent } from '../../core/ports/observer.js';
+import type { MessageEvent } from '../../core/ports/observer.ts';
 
 /** The failures that happen before a request is sent. */
 const BEFORE_SENDING = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|CERT/;

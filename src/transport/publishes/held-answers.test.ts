@@ -1,7 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { ANSWER_HOLD_MS, HeldAnswers } from './held-answers.js';
+import { ManualClock } from '../../base/clock.ts';
+import { ANSWER_HOLD_MS, HeldAnswers } from './held-answers.ts';
 
 function clientWith(unsettled: number[]) {
   const clock = new ManualClock();

@@ -1,4 +1,4 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.js';
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
 
 /** A client that settles none of its earlier messages for this long is taken to wait for the answer. */
 export const ANSWER_HOLD_MS = 250;

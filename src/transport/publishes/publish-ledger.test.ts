@@ -1,8 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../base/clock.js';
-import { ANSWER_HOLD_MS } from './held-answers.js';
-import { PublishLedger, type Refusal, type Removal } from './publish-ledger.js';
+import { ManualClock } from '../../base/clock.ts';
+import { ANSWER_HOLD_MS } from './held-answers.ts';
+import { PublishLedger, type Refusal, type Removal } from './publish-ledger.ts';
 
 const QUOTA: Refusal = { cause: 'storage-quota', isAnswered: true };
 

@@ -2,8 +2,8 @@
  * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
-import { HeldAnswers } from './held-answers.js';
-import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.js';
+import { HeldAnswers } from './held-answers.ts';
+import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
 
 /**
  * The outcomes that let an original go.

@@ -1,6 +1,6 @@
 /** Why a client's publish was not stored, and what that means for a message that the client acknowledges behind it (ADR-0100). */
-import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.js';
-import { InjectedFault } from '../../core/ports/faults.js';
+import { BrokerError, TooLarge, type ErrorKind } from '../../core/errors.ts';
+import { InjectedFault } from '../../core/ports/faults.ts';
 
 /**
  * What a refusal means if the client gets an answer for that one publish. A refusal without such an answer always keeps the original.

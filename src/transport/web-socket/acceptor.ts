@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http';
 import { createRequire } from 'node:module';
 import type * as Ws from 'ws';
-import type { HttpExchange } from '../http1/exchange.js';
-import { budgetWebSocket, type WebSocketBudgetOptions } from './budget.js';
-import { holderOf, linkHolder } from '../../base/memory/holder.js';
-import { inputOf } from '../net/connection-input.js';
-import { measureOutput } from '../net/socket-memory.js';
-import { eventsOf, joinScope } from '../net/connection-scope.js';
+import type { HttpExchange } from '../http1/exchange.ts';
+import { budgetWebSocket, type WebSocketBudgetOptions } from './budget.ts';
+import { holderOf, linkHolder } from '../../base/memory/holder.ts';
+import { inputOf } from '../net/connection-input.ts';
+import { measureOutput } from '../net/socket-memory.ts';
+import { eventsOf, joinScope } from '../net/connection-scope.ts';
 
 export interface WebSocketRules extends WebSocketBudgetOptions {
   readonly messageBytesMax: number;

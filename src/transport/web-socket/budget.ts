@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { realTime, type Clock } from '../../base/clock.js';
-import type { BodyBudget } from '../../base/body-budget.js';
-import { inputOf } from '../net/connection-input.js';
-import { eventsOf } from '../net/connection-scope.js';
+import { realTime, type Clock } from '../../base/clock.ts';
+import type { BodyBudget } from '../../base/body-budget.ts';
+import { inputOf } from '../net/connection-input.ts';
+import { eventsOf } from '../net/connection-scope.ts';
 
 /** Bytes of an unfinished message that are not counted: one read from the socket, which may hold whole messages only. */
 const UNCOUNTED_BYTES = 64 * 1024;

@@ -3,8 +3,8 @@ import { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { describe, expect, it } from 'vitest';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { nextTurn } from '../../base/turn.js';
-import { WebSocketStream, type Framing } from './stream.js';
+import { nextTurn } from '../../base/turn.ts';
+import { WebSocketStream, type Framing } from './stream.ts';
 
 /** A stream over a socket that records its writes after the handshake. */
 async function open(framing: Framing): Promise<{ stream: WebSocketStream; writes: string[] }> {

@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
 import { Duplex } from 'node:stream';
 import type { RawData, WebSocket } from 'ws';
-import { holderOf } from '../../base/memory/holder.js';
-import { chargeOutput } from '../net/socket-memory.js';
-import { inputOf, type ConnectionInput } from '../net/connection-input.js';
-import { eventsOf, joinScope } from '../net/connection-scope.js';
+import { holderOf } from '../../base/memory/holder.ts';
+import { chargeOutput } from '../net/socket-memory.ts';
+import { inputOf, type ConnectionInput } from '../net/connection-input.ts';
+import { eventsOf, joinScope } from '../net/connection-scope.ts';
 
 /** Status of a peer that sends what it must not (RFC 6455, section 7.4.1). */
 const UNSUPPORTED_DATA = 1003;

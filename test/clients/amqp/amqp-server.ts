@@ -1,25 +1,25 @@
 import { inspect } from 'node:util';
 import * as v from 'valibot';
 import { TestRunner } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import type { Clock } from '../../../src/base/clock.js';
-import type { Log } from '../../../src/base/log.js';
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
-import { amqpConfigSchema } from '../../../src/connectors/amqp/config.js';
-import type { Connector, Address } from '../../../src/connectors/kit/connector.js';
-import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
-import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { openBroker } from '../../../src/core/broker.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import { startConnector, withConnectors } from '../../support/broker/access.js';
-import { startServer } from '../../support/broker/server.js';
-import { clusterUrl } from '../../support/cluster/test-cluster.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import type { Clock } from '../../../src/base/clock.ts';
+import type { Log } from '../../../src/base/log.ts';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
+import { amqpConfigSchema } from '../../../src/connectors/amqp/config.ts';
+import type { Connector, Address } from '../../../src/connectors/kit/connector.ts';
+import type { Identity } from '../../../src/connectors/kit/access/identity.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
+import type { TlsSource } from '../../../src/transport/net/tls-gate.ts';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { openBroker } from '../../../src/core/broker.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import { UNCONTESTED, type Leadership } from '../../../src/core/ports/leadership.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { MemoryFaults } from '../../../src/journal/memory/index.ts';
+import { startConnector, withConnectors } from '../../support/broker/access.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { clusterUrl } from '../../support/cluster/test-cluster.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 declare module 'vitest' {
   interface TaskMeta {

@@ -2,8 +2,8 @@ import { connect } from 'amqplib';
 import { once } from 'node:events';
 import rhea from 'rhea';
 import { expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { startServer } from '../../support/broker/server.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 it.each([
   [{}, 'RabbitMQ/3.13.7', 'RabbitMQ/4.2.0'],

@@ -1,18 +1,18 @@
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
 import {
   contentFrames,
   frame,
   methodFrame,
   RawAmqp,
   table,
-} from '../../support/protocol-helpers/raw-amqp.js';
-import { shortenSlices } from '../../support/core/short-slices.js';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+} from '../../support/protocol-helpers/raw-amqp.ts';
+import { shortenSlices } from '../../support/core/short-slices.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 beforeEach(async () => {

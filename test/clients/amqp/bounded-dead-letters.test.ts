@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 beforeAll(async () => {

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { Connection } from 'rabbitmq-client';
 import { expect } from 'vitest';
-import { amqpTools, phpWith, pythonWith, rubyWith } from '../../support/harness/foreign.js';
-import { TUTORIALS } from './tutorials.js';
+import { amqpTools, phpWith, pythonWith, rubyWith } from '../../support/harness/foreign.ts';
+import { TUTORIALS } from './tutorials.ts';
 
 /**
  * A scenario that unmodified clients run against any broker at `port`. Each cleans up after itself.

@@ -2,13 +2,13 @@ import { createSecretKey } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { ManualClock } from '../../../src/base/clock.js';
-import { authenticationSettings } from '../../../src/ops/config/security.js';
-import { TokenVerifier } from '../../../src/ops/security/token-verifier.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
-import { call } from './management-call.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { authenticationSettings } from '../../../src/ops/config/security.ts';
+import { TokenVerifier } from '../../../src/ops/security/token-verifier.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
+import { call } from './management-call.ts';
 
 const SECRET = 'a secret that is long enough for this algorithm: 0123456789';
 /** The allowed clock skew. */

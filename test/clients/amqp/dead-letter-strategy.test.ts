@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { stringField, type FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { stringField, type FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 type Arguments = Parameters<typeof table>[0];
 

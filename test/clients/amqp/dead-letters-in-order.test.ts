@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { FieldTable } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { FieldTable } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 /** Each case is repeated, because a race may not show in one run. */
 const ROUNDS = 20;

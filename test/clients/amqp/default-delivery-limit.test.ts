@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 /** Where counting stops: a message that is delivered this often has no limit. */
 const UNLIMITED = 8;

@@ -1,9 +1,9 @@
 import { afterEach, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer, AmqpServerOptions } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 const running: AmqpServer[] = [];
 

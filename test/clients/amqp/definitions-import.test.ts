@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { hashPassword } from '../../../src/connectors/amqp/access/password.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { hashPassword } from '../../../src/connectors/amqp/access/password.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 async function start(definitionsFile = ''): Promise<AmqpServer> {
   const server = await startAmqpServer({

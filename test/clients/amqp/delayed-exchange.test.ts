@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const TYPE = 'x-delayed-message';
 const options = { durable: true, arguments: table({ 'x-delayed-type': 'direct' }) };

@@ -1,11 +1,11 @@
 import { connect, type GetMessage } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
-import { as, of } from '../../../src/transport/amqp10/types/value.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { as, of } from '../../../src/transport/amqp10/types/value.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 const retries = (type: string) => ({
   'x-delayed-retry-type': type,

@@ -1,10 +1,10 @@
 import { connect, type ConfirmChannel, type GetMessage, type Options } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 let channel: ConfirmChannel;

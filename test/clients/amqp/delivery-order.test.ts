@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect, type ConfirmChannel, type ConsumeMessage, type Options } from 'amqplib';
 import rhea from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { startServer } from '../../support/broker/server.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => String(i));

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
-import { runProbe } from './probe-run.js';
-import { PROBES } from './probes/index.js';
-import { DEFAULT_DIFFERENCES, DIFFERENCES, RABBITMQ_4_SETTINGS } from './rabbitmq-differences.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
+import { runProbe } from './probe-run.ts';
+import { PROBES } from './probes/index.ts';
+import { DEFAULT_DIFFERENCES, DIFFERENCES, RABBITMQ_4_SETTINGS } from './rabbitmq-differences.ts';
 import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
 
 const ANSWERS: Readonly<Record<string, readonly string[]>> = recorded;

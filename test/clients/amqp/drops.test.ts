@@ -1,7 +1,7 @@
 import { connect, type Channel } from 'amqplib';
 import { expect, it } from 'vitest';
-import { metricsOf, useServer } from '../../support/broker/server.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
+import { metricsOf, useServer } from '../../support/broker/server.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 
 const server = useServer({ connectors: ['amqp'], alone: true, config: { testApi: { enable: true } } });
 const BODY = Buffer.from('x');

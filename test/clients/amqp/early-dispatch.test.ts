@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 beforeAll(async () => {

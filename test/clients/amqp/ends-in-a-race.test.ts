@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 const clock = new ManualClock();
 let server: AmqpServer;

@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { nextTurn } from '../../../src/base/turn.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
 
 const BODY = Buffer.alloc(1024, 'x');
 const MESSAGES = 3000;

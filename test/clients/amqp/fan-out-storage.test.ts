@@ -1,9 +1,9 @@
 import { connect, type Channel, type ChannelModel } from 'amqplib';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
 
 const QUEUES = Array.from({ length: 10 }, (_, i) => `q${i}`);
 const STREAM = { arguments: { 'x-queue-type': 'stream' } };

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
-import { until } from './probes/probe.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
+import { until } from './probes/probe.ts';
 
 const persistent = { deliveryMode: 2 };
 const channel = (name: string): ChannelName => `amqp.default.${name}` as ChannelName;

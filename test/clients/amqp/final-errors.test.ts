@@ -1,10 +1,10 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { amqpErrorOf } from '../../../src/connectors/amqp/amqp10/errors.js';
-import { QueueChannelMapping } from '../../../src/connectors/amqp/mapping/queue-channel.js';
-import type { ReplyError } from '../../../src/connectors/amqp/wire/reply.js';
-import { startServer } from '../../support/broker/server.js';
-import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
+import { amqpErrorOf } from '../../../src/connectors/amqp/amqp10/errors.ts';
+import { QueueChannelMapping } from '../../../src/connectors/amqp/mapping/queue-channel.ts';
+import type { ReplyError } from '../../../src/connectors/amqp/wire/reply.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 
 async function start() {
   const connectors = {

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import type { CommandSink } from '../../../src/connectors/amqp/wire/command-reader.js';
-import { CommandReader } from '../../../src/connectors/amqp/wire/command-reader.js';
-import { FrameParser } from '../../../src/connectors/amqp/wire/frame-parser.js';
-import { encodeMethod } from '../../../src/connectors/amqp/wire/method-codec.js';
-import { decodeProperties } from '../../../src/connectors/amqp/wire/properties.js';
-import { ReplyError } from '../../../src/connectors/amqp/wire/reply.js';
-import type { Random } from '../../support/harness/random.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { contentFrames, frame, methodFrame, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
+import type { CommandSink } from '../../../src/connectors/amqp/wire/command-reader.ts';
+import { CommandReader } from '../../../src/connectors/amqp/wire/command-reader.ts';
+import { FrameParser } from '../../../src/connectors/amqp/wire/frame-parser.ts';
+import { encodeMethod } from '../../../src/connectors/amqp/wire/method-codec.ts';
+import { decodeProperties } from '../../../src/connectors/amqp/wire/properties.ts';
+import { ReplyError } from '../../../src/connectors/amqp/wire/reply.ts';
+import type { Random } from '../../support/harness/random.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { contentFrames, frame, methodFrame, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
 
 const FRAMES = scaled(50_000);
 const SEED = seedOr(20261130);

@@ -1,9 +1,9 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 const users = [{ name: 'guest', password: 'guest' }];
 

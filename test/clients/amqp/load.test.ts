@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { SCALE } from '../../support/harness/switches.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { SCALE } from '../../support/harness/switches.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 /** A scaled run has as many as a busy broker. Otherwise a few are enough, because the same things are counted. */
 const full = SCALE > 1;

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { QueueService } from '../../../src/core/queue/queue-service.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startServer } from '../../support/broker/server.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { clientOf, transactional } from '../../support/cluster/amqp-nodes.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { QueueService } from '../../../src/core/queue/queue-service.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { clientOf, transactional } from '../../support/cluster/amqp-nodes.ts';
 
 it('answers a running commit before it closes a channel whose deliveries were requeued', async () => {
   const journal = new MemoryJournal();

@@ -1,9 +1,9 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { Subscription } from '../../../src/core/log/subscription.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { Subscription } from '../../../src/core/log/subscription.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 it('an acknowledgement on a node that lost its leadership closes the connection, so that the client reconnects', async () => {
   const leadership = { held: true };

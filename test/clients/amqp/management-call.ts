@@ -1,4 +1,4 @@
-import type { AmqpServer } from './amqp-server.js';
+import type { AmqpServer } from './amqp-server.ts';
 
 export interface Answer {
   readonly status: number;

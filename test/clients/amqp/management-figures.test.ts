@@ -1,7 +1,7 @@
 import { connect, type GetMessage } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 async function start() {
   const clock = new ManualClock(1_800_000_000_000);

@@ -1,8 +1,8 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 async function start(options: AmqpServerOptions = {}): Promise<AmqpServer> {
   const config = { managementEnable: true, managementPort: 0, tlsPort: 0, ...options.config };

@@ -1,7 +1,7 @@
 /** What AMQPStorm and rabbit-hole ask of the management API. The statuses and fields are those of RabbitMQ 4.2.5. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 async function start(): Promise<AmqpServer> {
   const server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });

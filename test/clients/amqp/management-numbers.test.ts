@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { startAmqpServer } from './amqp-server.js';
-import { call } from './management-call.js';
+import { startAmqpServer } from './amqp-server.ts';
+import { call } from './management-call.ts';
 
 it('keeps all 19 digits of a number in a header and in a binding', async () => {
   const server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { expect, it, onTestFinished } from 'vitest';
-import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.js';
+import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.ts';
 
 async function start(): Promise<{ server: AmqpServer; api: string }> {
   const server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });

@@ -1,7 +1,7 @@
 import { connect, type ConfirmChannel, type ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startAmqpServer, type AmqpServer, ONE_NODE } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import { startAmqpServer, type AmqpServer, ONE_NODE } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 async function start(): Promise<{ server: AmqpServer; channel: ConfirmChannel }> {
   const server = await startAmqpServer({ config: { managementEnable: true, managementPort: 0 } });

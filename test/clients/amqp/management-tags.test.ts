@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { allRoutes } from '../../../src/connectors/amqp/management/routes/index.js';
-import type { Api } from '../../../src/connectors/amqp/management/api.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer, type AmqpServer } from './amqp-server.js';
-import { call } from './management-call.js';
+import { allRoutes } from '../../../src/connectors/amqp/management/routes/index.ts';
+import type { Api } from '../../../src/connectors/amqp/management/api.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
+import { call } from './management-call.ts';
 
 const config = {
   users: [{ name: 'guest', password: 'guest' }],

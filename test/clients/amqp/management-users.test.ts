@@ -1,9 +1,9 @@
 import { afterEach, expect, it } from 'vitest';
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
-import { call, get } from './management-call.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
+import { call, get } from './management-call.ts';
 
 const running: AmqpServer[] = [];
 

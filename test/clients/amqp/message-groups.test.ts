@@ -1,15 +1,15 @@
 import { connect, type ConsumeMessage, type Options } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
-import { transactional, type AmqpClient } from '../../support/cluster/amqp-nodes.js';
-import { warningLog } from '../../support/cluster/nats-node.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
+import { transactional, type AmqpClient } from '../../support/cluster/amqp-nodes.ts';
+import { warningLog } from '../../support/cluster/nats-node.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const ORDERED = { 'x-group-mode': 'ordered', 'x-group-header': 'customer' };
 const QUORUM = { 'x-queue-type': 'quorum' };

@@ -1,11 +1,11 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Delivery } from '../../../src/core/queue-types.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const TAG = 'amqp.message-id';
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;

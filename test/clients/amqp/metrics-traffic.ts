@@ -2,9 +2,9 @@
 import { join } from 'node:path';
 import { connect, type Channel, type Message } from 'amqplib';
 import { onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
 
 export const MODES = ['aggregated', 'per-object', 'detailed'] as const;
 /** RabbitMQ's values of the series that Polymq serves, where they are not 0. The live comparison checks this file, and `--update` writes it. */

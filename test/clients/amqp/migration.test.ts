@@ -2,15 +2,15 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { takeHeader } from '../../../src/connectors/amqp/migration/broker-headers.js';
-import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.js';
-import { runCli } from '../../support/broker/cli.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
-import { table } from '../../support/protocol-helpers/raw-amqp.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { tableFromJson } from '../../../src/connectors/amqp/mapping/json-headers.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { takeHeader } from '../../../src/connectors/amqp/migration/broker-headers.ts';
+import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
+import { table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { tableFromJson } from '../../../src/connectors/amqp/mapping/json-headers.ts';
 
 const target = useServer({ connectors: ['amqp'] });
 const source = useServer({

@@ -1,8 +1,8 @@
 import { connect, type ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { QueueService } from '../../../src/core/queue/queue-service.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { QueueService } from '../../../src/core/queue/queue-service.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 it('cancels a consumer whose queue was deleted while a shared prefetch paused it', async () => {
   const server = await startAmqpServer();

@@ -1,5 +1,5 @@
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { PROBES } from './probes/index.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { PROBES } from './probes/index.ts';
 
 /** Where a broker is: its port, and that of its management API. */
 export interface ProbeTarget {

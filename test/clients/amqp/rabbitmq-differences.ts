@@ -1,4 +1,4 @@
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
 
 /*
  * Where Polymq answers a probe differently from RabbitMQ 4.2, and why. docs/reference/amqp.md has the same list for users.

@@ -8,7 +8,7 @@ import {
   RECORDING,
   runTraffic,
   startWithMetrics,
-} from './metrics-traffic.js';
+} from './metrics-traffic.ts';
 
 const recorded = JSON.parse(readFileSync(RECORDING, 'utf8'));
 

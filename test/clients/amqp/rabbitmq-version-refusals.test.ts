@@ -1,8 +1,8 @@
 import { connect, type Channel } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
-import { urlOf } from '../../support/broker/server.js';
-import { startStrictServer } from '../../support/broker/strict.js';
+import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { startStrictServer } from '../../support/broker/strict.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 const RETRIES = { 'x-delayed-retry-type': 'all', 'x-delayed-retry-min': 1000 };

@@ -1,14 +1,14 @@
 import { connect as connectAmqplib, type ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { metricsOf, startServer, urlOf } from '../../support/broker/server.js';
-import { startStrictServer } from '../../support/broker/strict.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { ONE_NODE, startAmqpServer, type AmqpServerOptions } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { metricsOf, startServer, urlOf } from '../../support/broker/server.ts';
+import { startStrictServer } from '../../support/broker/strict.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { ONE_NODE, startAmqpServer, type AmqpServerOptions } from './amqp-server.ts';
 
 const NOW = 1_800_000_000_000;
 const QUORUM = { 'x-queue-type': 'quorum' };

@@ -1,15 +1,15 @@
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
-import { configFrom } from '../../../src/app/read-config.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
-import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer } from '../../support/broker/server.js';
-import { data, LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.js';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
+import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { data, LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.ts';
 
 describe('the defaults of a version', () => {
   const settingsOf = (amqp: Partial<AmqpConfig>, isStrict = false): unknown[] => {

@@ -1,8 +1,8 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 /** The prefix under which Debian installs RabbitMQ. */
 const SYSTEM_PREFIX = '/usr';

@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer } from './amqp-server.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 it('the raw client does not take a pause of its own process for silence', async () => {
   const server = await startAmqpServer({ alone: true });

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import type { MethodArgs } from '../../../src/connectors/amqp/wire/methods.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.ts';
+import type { MethodArgs } from '../../../src/connectors/amqp/wire/methods.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 type QueueOptions = Partial<MethodArgs<'queue.declare'>>;
 

@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runProbe } from './probe-run.js';
-import { PROBES } from './probes/index.js';
-import type { RabbitMq } from './rabbitmq.js';
-import { startRabbitMq } from './rabbitmq.js';
+import { runProbe } from './probe-run.ts';
+import { PROBES } from './probes/index.ts';
+import type { RabbitMq } from './rabbitmq.ts';
+import { startRabbitMq } from './rabbitmq.ts';
 
 /**
  * Runs probes against a real RabbitMQ and saves its answers in `rabbitmq-<major>.<minor>-answers.json`.

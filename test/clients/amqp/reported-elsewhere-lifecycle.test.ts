@@ -1,12 +1,12 @@
 import amqplib from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
-import { text, until } from './probes/probe.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
+import { text, until } from './probes/probe.ts';
 
 /** Bugs of other brokers that involve time, restarts and repeated dead-lettering. */
 let clock: ManualClock;

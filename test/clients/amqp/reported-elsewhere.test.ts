@@ -1,10 +1,10 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
-import { until } from './probes/probe.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
+import { until } from './probes/probe.ts';
 
 interface Case {
   /** What users of other brokers and clients reported. */

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 // The order of the answers is that of RabbitMQ 4.2 after `rabbitmqctl set_disk_free_limit`.
 describe('under a disk alarm', () => {

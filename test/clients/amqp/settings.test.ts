@@ -1,10 +1,10 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { AmqpConfig } from '../../../src/connectors/amqp/config.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
 
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer, AmqpServerOptions } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer, AmqpServerOptions } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const running: AmqpServer[] = [];
 const opened: RawAmqp[] = [];

@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { connect, type ChannelModel } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { QueueService } from '../../../src/core/queue/queue-service.js';
-import { startServer } from '../../support/broker/server.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { QueueService } from '../../../src/core/queue/queue-service.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const GRACE_MS = 20_000;
 const PERSISTENT = { persistent: true };

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const persistent = { deliveryMode: 2 };
 const channel = (name: string): ChannelName => name as ChannelName;

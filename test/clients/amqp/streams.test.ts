@@ -1,11 +1,11 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const LOG = 'amqp.default.s' as ChannelName;
 const persistent = { deliveryMode: 2 };

@@ -1,11 +1,11 @@
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
-import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from './amqp-server.js';
-import { startAmqpServer } from './amqp-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
+import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from './amqp-server.ts';
+import { startAmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 beforeAll(async () => {

@@ -1,8 +1,8 @@
 import { connect, type ConfirmChannel, type ConsumeMessage, type Options } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Bodies } from '../../../src/core/queue/state/bodies.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { Bodies } from '../../../src/core/queue/state/bodies.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 /** The publisher and the consumer may use different nodes. */
 export interface Ports {

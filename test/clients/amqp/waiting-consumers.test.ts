@@ -1,6 +1,6 @@
 import { afterAll, beforeAll } from 'vitest';
-import { startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.js';
-import { waitingConsumerCases } from './waiting-consumer-cases.js';
+import { startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.ts';
+import { waitingConsumerCases } from './waiting-consumer-cases.ts';
 
 let node: LocalNode;
 beforeAll(async () => {

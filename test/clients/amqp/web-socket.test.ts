@@ -2,8 +2,8 @@ import { AMQPWebSocketClient } from '@cloudamqp/amqp-client';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { AmqpServer } from './amqp-server.js';
-import { ONE_NODE, startAmqpServer } from './amqp-server.js';
+import type { AmqpServer } from './amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 let server: AmqpServer;
 let url: string;

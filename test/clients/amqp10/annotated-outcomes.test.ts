@@ -1,9 +1,9 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
-import { as, of, type Value } from '../../../src/transport/amqp10/types/value.js';
-import { useServer } from '../../support/broker/server.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { as, of, type Value } from '../../../src/transport/amqp10/types/value.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
 
 const modified = (annotations: Record<string, Value>, more = {}) =>
   ({ kind: 'modified', annotations: new Map(Object.entries(annotations)), ...more }) as const;

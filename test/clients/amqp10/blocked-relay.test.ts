@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer } from '../../support/broker/server.js';
-import { data, LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { data, LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
 
 const durable = (text: string) => ({ header: { durable: true }, body: data(text) });
 

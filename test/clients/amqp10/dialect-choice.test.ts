@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import rhea, { type EventContext } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { as, of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer, urlOf, type ConnectorName } from '../../support/broker/server.js';
-import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
-import type { WireOptions } from '../../support/protocol-helpers/amqp10-wire.js';
-import { freePort } from '../../support/harness/free-port.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { as, of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer, urlOf, type ConnectorName } from '../../support/broker/server.ts';
+import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
+import type { WireOptions } from '../../support/protocol-helpers/amqp10-wire.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 const USERS = [{ name: 'alice', password: 'secret' }];
 const KEYS = [{ name: 'root', key: 'c2VjcmV0' }];

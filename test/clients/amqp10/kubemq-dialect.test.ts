@@ -1,18 +1,18 @@
 import { once } from 'node:events';
 import rhea from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
-import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
-import { as, NULL, of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer, useServer } from '../../support/broker/server.js';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.ts';
+import { as, NULL, of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
 import {
   data,
   decodeMessage,
   LinkClient,
   type LinkOptions,
   type Received,
-} from '../../support/protocol-helpers/amqp10-links.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
+} from '../../support/protocol-helpers/amqp10-links.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 
 const server = useServer({
   connectors: ['native', 'amqp'],

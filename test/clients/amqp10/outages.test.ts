@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import rhea, { type EventContext } from 'rhea';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { BrokerError, NOT_ADMITTED } from '../../../src/core/errors.js';
-import { QueueService } from '../../../src/core/queue/queue-service.js';
-import { startDev } from '../../support/broker/dev.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
+import { BrokerError, NOT_ADMITTED } from '../../../src/core/errors.ts';
+import { QueueService } from '../../../src/core/queue/queue-service.ts';
+import { startDev } from '../../support/broker/dev.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 
 async function start() {
   const { running } = await startDev();

@@ -1,11 +1,11 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.js';
-import { ACCEPTED, RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer } from '../../support/broker/server.js';
-import { LinkClient, type TestLink } from '../../support/protocol-helpers/amqp10-links.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.ts';
+import { ACCEPTED, RELEASED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { LinkClient, type TestLink } from '../../support/protocol-helpers/amqp10-links.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 const TIMED = { ...QUORUM, 'x-consumer-timeout': 1000 };

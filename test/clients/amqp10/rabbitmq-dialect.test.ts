@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { PROBES } from './probes/index.js';
-import { Probe } from './probes/probe.js';
+import { useServer } from '../../support/broker/server.ts';
+import { PROBES } from './probes/index.ts';
+import { Probe } from './probes/probe.ts';
 import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
-import { DIFFERENCES } from './rabbitmq-differences.js';
+import { DIFFERENCES } from './rabbitmq-differences.ts';
 
 const ANSWERS: Readonly<Record<string, readonly string[]>> = recorded;
 

@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { startRabbitMq } from '../amqp/rabbitmq.js';
-import { PROBES } from './probes/index.js';
-import { Probe } from './probes/probe.js';
+import { startRabbitMq } from '../amqp/rabbitmq.ts';
+import { PROBES } from './probes/index.ts';
+import { Probe } from './probes/probe.ts';
 
 /*
  * Runs all probes against a real RabbitMQ and saves its answers in `rabbitmq-<major>.<minor>-answers.json`.

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { RELEASED } from '../../../src/transport/amqp10/delivery-state.js';
-import { of, type Value } from '../../../src/transport/amqp10/types/value.js';
-import { useServer } from '../../support/broker/server.js';
-import { data, LinkClient, type Received } from '../../support/protocol-helpers/amqp10-links.js';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { RELEASED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { of, type Value } from '../../../src/transport/amqp10/types/value.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { data, LinkClient, type Received } from '../../support/protocol-helpers/amqp10-links.ts';
 
 const warnings: unknown[] = [];
 const log: Log = { ...silentLog, warn: (_, fields) => void warnings.push(fields), child: () => log };

@@ -3,13 +3,13 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import amqplib from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { configFrom } from '../../../src/app/read-config.js';
-import { plannedListeners } from '../../../src/app/serving/listeners.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { WireClient } from '../../support/protocol-helpers/amqp10-wire.js';
-import { isBalanced } from '../../support/cluster/test-cluster.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { plannedListeners } from '../../../src/app/serving/listeners.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { WireClient } from '../../support/protocol-helpers/amqp10-wire.ts';
+import { isBalanced } from '../../support/cluster/test-cluster.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
 
 const SASL = { sasl: { mechanism: 'MSSBCBS' } };
 

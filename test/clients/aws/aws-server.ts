@@ -11,19 +11,19 @@ import {
   type SendMessageCommandOutput,
 } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
-import { ClusterRoot } from '../../../src/app/cluster/root.js';
-import type { ManualClock } from '../../../src/base/clock.js';
-import { SystemClock, type Clock } from '../../../src/base/clock.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { awsConfigSchema } from '../../../src/connectors/aws/config/config.js';
-import type { AwsConfig } from '../../../src/connectors/aws/config/config.js';
-import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { startConnector, withConnectors } from '../../support/broker/access.js';
-import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { startServer } from '../../support/broker/server.js';
-import { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
+import { ClusterRoot } from '../../../src/app/cluster/root.ts';
+import type { ManualClock } from '../../../src/base/clock.ts';
+import { SystemClock, type Clock } from '../../../src/base/clock.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { awsConfigSchema } from '../../../src/connectors/aws/config/config.ts';
+import type { AwsConfig } from '../../../src/connectors/aws/config/config.ts';
+import type { Connector, ConnectorStatus } from '../../../src/connectors/kit/connector.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { startConnector, withConnectors } from '../../support/broker/access.ts';
+import { clusterUrl, isBalanced, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { MemoryJournal } from '../../../src/journal/memory/memory-journal.ts';
 
 /** The AWS connector on a broker, with Amazon's SDK clients for it. */
 export interface AwsServer {

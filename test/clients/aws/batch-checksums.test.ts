@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SeededIds } from '../../../src/base/ids.js';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { listIn, RawSqs, type Fields } from './raw-client.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { SeededIds } from '../../../src/base/ids.ts';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { listIn, RawSqs, type Fields } from './raw-client.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 /** A batch's checksums are computed together. Each must match its own body, whatever the other entries hold. */
 let server: AwsServer;

@@ -2,9 +2,9 @@ import { ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { readConfig, type ConfigInput } from '../../../src/app/read-config.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { refusal, startAwsServer } from './aws-server.js';
+import { readConfig, type ConfigInput } from '../../../src/app/read-config.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { refusal, startAwsServer } from './aws-server.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());

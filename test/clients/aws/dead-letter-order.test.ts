@@ -1,7 +1,7 @@
 import { ChangeMessageVisibilityCommand, type Message } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
 
 const FIFO = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
 

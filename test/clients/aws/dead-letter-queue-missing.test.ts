@@ -1,11 +1,11 @@
 import { CreateTopicCommand, PublishCommand, SubscribeCommand } from '@aws-sdk/client-sns';
 import { ChangeMessageVisibilityCommand, DeleteQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { bodies, CREDENTIALS, pass, Queues, startAwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { bodies, CREDENTIALS, pass, Queues, startAwsServer } from './aws-server.ts';
 
 const arnOf = (queue: string): string => `arn:aws:sqs:kubemq:000000000000:${queue}`;
 const redriveTo = (queue: string) => ({

@@ -1,7 +1,7 @@
 import { PurgeQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { AwsConfig } from '../../../src/connectors/aws/config/config.js';
-import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import type { AwsConfig } from '../../../src/connectors/aws/config/config.ts';
+import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 const PATH = '/_aws/sqs/messages';
 const FIFO = { FifoQueue: 'true', ContentBasedDeduplication: 'true', VisibilityTimeout: '3600' };

@@ -9,10 +9,10 @@ import {
 } from '@aws-sdk/client-sqs';
 import { PublishBatchCommand } from '@aws-sdk/client-sns';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 /*
  * Message groups of standard queues: https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/sqs-fair-queues.html

@@ -1,10 +1,10 @@
 import { execFile, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { PYTHON_SDKS } from '../../support/harness/sdks.js';
-import { CREDENTIALS } from './aws-server.js';
+import { program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { PYTHON_SDKS } from '../../support/harness/sdks.ts';
+import { CREDENTIALS } from './aws-server.ts';
 
 const run = promisify(execFile);
 export const boto = pythonWithSdk(PYTHON_SDKS.aws);

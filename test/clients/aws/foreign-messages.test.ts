@@ -1,9 +1,9 @@
 import { DeleteMessageCommand, SetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { CreateTopicCommand, PublishCommand, SubscribeCommand } from '@aws-sdk/client-sns';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
-import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
+import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 let queues: Queues;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ACCOUNT } from './sns-rig.js';
-import { startHandler, startWithTriggers } from './trigger-rig.js';
+import { ACCOUNT } from './sns-rig.ts';
+import { startHandler, startWithTriggers } from './trigger-rig.ts';
 
 /** A function with a timeout of 3 seconds behind an Invoke API, which a queue and a topic call. */
 async function start(trigger: { readonly timeout?: number } = {}) {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import * as fc from 'fast-check';
-import { CREDENTIALS } from './aws-server.js';
+import { CREDENTIALS } from './aws-server.ts';
 import {
   damage,
   damaged,
@@ -12,8 +12,8 @@ import {
   sqsInput,
   sqsOperation,
   type Damage,
-} from './fuzz-requests.js';
-import { checkJson, checkXml, FORM_HEADERS, jsonHeaders, type FuzzTarget } from './fuzz-target.js';
+} from './fuzz-requests.ts';
+import { checkJson, checkXml, FORM_HEADERS, jsonHeaders, type FuzzTarget } from './fuzz-target.ts';
 
 /** One endpoint that accepts every request, and one that checks signatures. */
 export interface FuzzTargets {

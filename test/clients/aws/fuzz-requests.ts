@@ -1,7 +1,7 @@
 import { createHash, createHmac } from 'node:crypto';
 import * as fc from 'fast-check';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.ts';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.ts';
 
 /** Generators of random requests: names, values of every type, and corrupted bytes. */
 

@@ -1,11 +1,11 @@
 // `npm run fault -- aws-fuzz --requests 1000000 --seed 7` sends random requests, in rounds, to brokers in separate processes.
 import { parseArgs } from 'node:util';
-import { residentMiB } from '../../../bench/harness/cpu.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { CREDENTIALS } from './aws-server.js';
-import { FUZZ_PROPERTIES } from './fuzz-properties.js';
-import { FuzzTarget } from './fuzz-target.js';
+import { residentMiB } from '../../../bench/harness/cpu.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { CREDENTIALS } from './aws-server.ts';
+import { FUZZ_PROPERTIES } from './fuzz-properties.ts';
+import { FuzzTarget } from './fuzz-target.ts';
 
 /*
  * What a portion finds is printed with its seed, and the next one goes on: a million requests take their time, and are not to be

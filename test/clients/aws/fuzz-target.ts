@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { XMLParser } from 'fast-xml-parser';
-import { formOf } from './fuzz-requests.js';
+import { formOf } from './fuzz-requests.ts';
 
 /** The target of random requests, in this process or another, and the checks on its responses. */
 

@@ -1,10 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.js';
-import { FUZZ_PROPERTIES } from './fuzz-properties.js';
-import { FuzzTarget } from './fuzz-target.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
+import { CREDENTIALS, startAwsServer, type AwsServer } from './aws-server.ts';
+import { FUZZ_PROPERTIES } from './fuzz-properties.ts';
+import { FuzzTarget } from './fuzz-target.ts';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
 
 /*
  * Whatever is sent, the answer is one of the protocol's own: never a failure of the server, never silence, and nothing is left

@@ -3,9 +3,9 @@ import { Scheduler } from '@aws-sdk/client-scheduler';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { afterAll, expect, it } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { arnOf } from '../eventbridge/rig.js';
-import { schedule } from '../scheduler/rig.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { arnOf } from '../eventbridge/rig.ts';
+import { schedule } from '../scheduler/rig.ts';
 
 const MIB = 1024 * 1024;
 const aws = { bodyBytesMax: 4 * MIB, queues: ['jobs'], topics: ['news'] };

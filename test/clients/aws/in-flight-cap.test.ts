@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 let queues: Queues;

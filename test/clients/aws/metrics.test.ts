@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { metricsOf, startServer, urlOf } from '../../support/broker/server.js';
+import { metricsOf, startServer, urlOf } from '../../support/broker/server.ts';
 
 it('keeps the messages of a deleted queue in the counters, and times the operations', async () => {
   const server = await startServer({ alone: true });

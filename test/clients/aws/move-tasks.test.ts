@@ -11,13 +11,13 @@ import {
 } from '@aws-sdk/client-sqs';
 import type { ListMessageMoveTasksResultEntry, StartMessageMoveTaskCommandInput } from '@aws-sdk/client-sqs';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { QueueService } from '../../../src/core/queue/queue-service.js';
-import type { MemoryJournal } from '../../../src/journal/memory/memory-journal.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { AwsClients } from './trigger-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { QueueService } from '../../../src/core/queue/queue-service.ts';
+import type { MemoryJournal } from '../../../src/journal/memory/memory-journal.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { AwsClients } from './trigger-rig.ts';
 
 const ARN = 'arn:aws:sqs:kubemq:000000000000:';
 

@@ -6,7 +6,7 @@ import {
 } from '@aws-sdk/client-sqs';
 import type { AddPermissionCommandInput } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 

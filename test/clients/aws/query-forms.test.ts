@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { ARN, RawSqs, type Fields } from './raw-client.js';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.ts';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { ARN, RawSqs, type Fields } from './raw-client.ts';
 
 /*
  * Every operation of SQS in the Query protocol, with the names its model gives to parameters and elements there. Clients that

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { ACCOUNT, ARN } from './raw-client.js';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { ACCOUNT, ARN } from './raw-client.ts';
 
 /** Query requests that accept JSON, as API Gateway's integrations and small clients send them. */
 let server: AwsServer;

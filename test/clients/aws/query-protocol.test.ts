@@ -1,6 +1,6 @@
 import { XMLParser } from 'fast-xml-parser';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startAwsServer, type AwsServer } from './aws-server.js';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 

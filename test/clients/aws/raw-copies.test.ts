@@ -1,6 +1,6 @@
 import { CreateTopicCommand, PublishCommand, SubscribeCommand } from '@aws-sdk/client-sns';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.js';
+import { bodies, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 let queues: Queues;

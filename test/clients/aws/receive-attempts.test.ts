@@ -1,6 +1,6 @@
 import { ChangeMessageVisibilityCommand, DeleteMessageCommand, PurgeQueueCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
+import { ManualClock } from '../../../src/base/clock.ts';
 import {
   bodies,
   pass,
@@ -9,7 +9,7 @@ import {
   startAwsServer,
   whileTimePasses,
   type AwsServer,
-} from './aws-server.js';
+} from './aws-server.ts';
 
 const clock = new ManualClock();
 let server: AwsServer;

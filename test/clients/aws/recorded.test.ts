@@ -1,8 +1,8 @@
 import { GetQueueAttributesCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { ARN, bodiesOf, codeOf, FIFO, handleOf, listIn, RawSqs, type Fields } from './raw-client.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { ARN, bodiesOf, codeOf, FIFO, handleOf, listIn, RawSqs, type Fields } from './raw-client.ts';
 
 /*
  * What AWS answered when others recorded it: the snapshots of LocalStack's tests, by the name of the test. Here are those that

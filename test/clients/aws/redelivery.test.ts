@@ -1,8 +1,8 @@
 import { ChangeMessageVisibilityCommand, DeleteQueueCommand, type Message } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn } from './sns-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn } from './sns-rig.ts';
 
 const FIFO = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { ACCOUNT, ARN, codeOf, handleOf, RawSqs, type Fields, type RawAnswer } from './raw-client.js';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { ACCOUNT, ARN, codeOf, handleOf, RawSqs, type Fields, type RawAnswer } from './raw-client.ts';
 
 /*
  * Every error of SQS as it stands on the wire, in both protocols: the shape with its namespace, the code of the Query protocol, the

@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { pass, startAwsServer, whileTimePasses, type AwsServer } from './aws-server.js';
-import { ARN, bodiesOf, codeOf, FIFO, handleOf, listIn, RawSqs, type Bug } from './raw-client.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { pass, startAwsServer, whileTimePasses, type AwsServer } from './aws-server.ts';
+import { ARN, bodiesOf, codeOf, FIFO, handleOf, listIn, RawSqs, type Bug } from './raw-client.ts';
 
 /*
  * Mistakes that servers of this API made and their users reported of deliveries: each is tried here over bare HTTP, for what AWS

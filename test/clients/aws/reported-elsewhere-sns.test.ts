@@ -6,8 +6,8 @@ import {
 } from '@aws-sdk/client-sqs';
 import { createPublicKey, verify, X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { Hook, queueArn, Topics } from './sns-rig.js';
+import { Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { Hook, queueArn, Topics } from './sns-rig.ts';
 
 /*
  * Mistakes that servers of SNS made and their users reported: each is tried here for what AWS does. The reports are named by

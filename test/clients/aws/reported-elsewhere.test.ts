@@ -1,7 +1,7 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { ACCOUNT, ARN, bodiesOf, codeOf, FIFO, listIn, RawSqs, type Bug, type Fields } from './raw-client.js';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { ACCOUNT, ARN, bodiesOf, codeOf, FIFO, listIn, RawSqs, type Bug, type Fields } from './raw-client.ts';
 
 /*
  * Mistakes that servers of this API made and their users reported: each is tried here over bare HTTP, for what AWS

@@ -16,10 +16,10 @@ import {
   StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { CREDENTIALS } from './aws-server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { CREDENTIALS } from './aws-server.ts';
 
 const folder = temporaryFolder();
 let running: RunningBroker | undefined;

@@ -4,10 +4,10 @@ import {
   SetQueueAttributesCommand,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { isBalanced } from '../../support/cluster/test-cluster.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { isBalanced } from '../../support/cluster/test-cluster.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { bodies, pass, Queues, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 const clock = new ManualClock();
 let server: AwsServer;

@@ -4,13 +4,13 @@ import { dirname, join } from 'node:path';
 import * as sns from '@aws-sdk/client-sns';
 import * as sqs from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
-import { readSystemSelection } from '../../../src/connectors/aws/sqs/receiving/attribute-selection.js';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
-import { isQueueAttributeName } from '../../../src/connectors/aws/sqs/queues/queue-attributes.js';
-import type { Shape } from '../../../src/connectors/aws/wire/shape.js';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.ts';
+import { readSystemSelection } from '../../../src/connectors/aws/sqs/receiving/attribute-selection.ts';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.ts';
+import { isQueueAttributeName } from '../../../src/connectors/aws/sqs/queues/queue-attributes.ts';
+import type { Shape } from '../../../src/connectors/aws/wire/shape.ts';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 /** What the installed SDKs have and Polymq knowingly lacks. After an SDK update, implement each addition or list it here. */
 const LACKING = {

@@ -5,9 +5,9 @@ import { SNSClient, CreateTopicCommand } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, GetQueueUrlCommand, ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { XMLParser } from 'fast-xml-parser';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { signed } from './fuzz-requests.js';
-import { CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { signed } from './fuzz-requests.ts';
+import { CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 let server: AwsServer;
 const open: { destroy(): void }[] = [];

@@ -5,11 +5,11 @@ import {
   UnsubscribeCommand,
 } from '@aws-sdk/client-sns';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
+import { ManualClock } from '../../../src/base/clock.ts';
 import type { Message } from '@aws-sdk/client-sqs';
-import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
-import { quietTurns } from '../../support/harness/turns.js';
+import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
+import { quietTurns } from '../../support/harness/turns.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const ARCHIVE = { FifoTopic: 'true', ArchivePolicy: '{"MessageRetentionPeriod":"2"}' };

@@ -1,9 +1,9 @@
 import { GetTopicAttributesCommand, PublishBatchCommand, UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { queueChannel } from '../../../src/connectors/aws/shared/names.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
-import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { queueChannel } from '../../../src/connectors/aws/shared/names.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../../../src/connectors/aws/sns/topics/topic-registry.ts';
+import { bodies, CREDENTIALS, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 const RAW = { RawMessageDelivery: 'true' };
 const otherArn = (queue: string): string => `arn:aws:sqs:us-east-1:123456789012:${queue}`;

@@ -2,11 +2,11 @@ import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { createVerify } from 'node:crypto';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { configFrom } from '../../../src/app/read-config.js';
-import { CaptureStore, type SnsCapture } from '../../../src/connectors/aws/sns/capture/capture-store.js';
-import type { MessageEvent } from '../../../src/core/ports/observer.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { refusal } from './aws-server.js';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { CaptureStore, type SnsCapture } from '../../../src/connectors/aws/sns/capture/capture-store.ts';
+import type { MessageEvent } from '../../../src/core/ports/observer.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { refusal } from './aws-server.ts';
 
 const server = useServer({
   connectors: ['aws'],

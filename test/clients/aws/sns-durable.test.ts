@@ -6,11 +6,11 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { startServer } from '../../support/broker/server.js';
-import { CREDENTIALS } from './aws-server.js';
-import { confirm, Hook, queueArn, Topics } from './sns-rig.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { CREDENTIALS } from './aws-server.ts';
+import { confirm, Hook, queueArn, Topics } from './sns-rig.ts';
 
 const folder = temporaryFolder();
 const clients: { destroy(): void }[] = [];

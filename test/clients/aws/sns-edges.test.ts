@@ -1,9 +1,9 @@
 import { CreateTopicCommand, GetTopicAttributesCommand, PublishBatchCommand } from '@aws-sdk/client-sns';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { signed } from './fuzz-requests.js';
-import { bodies, CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { confirm, Hook, queueArn, Topics } from './sns-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { signed } from './fuzz-requests.ts';
+import { bodies, CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { confirm, Hook, queueArn, Topics } from './sns-rig.ts';
 
 /* What SNS and STS do at their edges, where no bug report and no recording leads. */
 

@@ -1,9 +1,9 @@
 import { PublishBatchCommand } from '@aws-sdk/client-sns';
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { queueArn, Topics } from './sns-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { queueArn, Topics } from './sns-rig.ts';
 
 let clock: ManualClock;
 let server: AwsServer;

@@ -4,11 +4,11 @@ import type { AddressInfo } from 'node:net';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, expect, it } from 'vitest';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { CREDENTIALS } from './aws-server.js';
-import { Topics } from './sns-rig.js';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { CREDENTIALS } from './aws-server.ts';
+import { Topics } from './sns-rig.ts';
 
 const ends: (() => unknown)[] = [];
 afterEach(async () => {

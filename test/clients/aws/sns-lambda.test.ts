@@ -1,10 +1,10 @@
 import { SubscribeCommand, UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { describe, expect, it } from 'vitest';
-import { freePort } from '../../support/harness/free-port.js';
-import { Journeys } from '../../support/console/journeys.js';
-import { refusal } from './aws-server.js';
-import { ACCOUNT, queueArn } from './sns-rig.js';
-import { startHandler, startWithTriggers } from './trigger-rig.js';
+import { freePort } from '../../support/harness/free-port.ts';
+import { Journeys } from '../../support/console/journeys.ts';
+import { refusal } from './aws-server.ts';
+import { ACCOUNT, queueArn } from './sns-rig.ts';
+import { startHandler, startWithTriggers } from './trigger-rig.ts';
 
 const TopicArn = `arn:aws:sns:${ACCOUNT}:events`;
 const FUNCTION_ARN = 'arn:aws:lambda:us-east-1:000000000000:function:Notify';

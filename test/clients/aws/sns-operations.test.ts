@@ -35,9 +35,9 @@ import {
   VerifySMSSandboxPhoneNumberCommand,
 } from '@aws-sdk/client-sns';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
-import { Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { ACCOUNT, queueArn, Topics } from './sns-rig.js';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.ts';
+import { Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { ACCOUNT, queueArn, Topics } from './sns-rig.ts';
 
 let server: AwsServer;
 let topics: Topics;

@@ -10,7 +10,7 @@ import {
 } from '@aws-sdk/client-sns';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { AwsServer } from './aws-server.js';
+import type { AwsServer } from './aws-server.ts';
 
 export const ACCOUNT = 'kubemq:000000000000';
 export const queueArn = (name: string): string => `arn:aws:sqs:${ACCOUNT}:${name}`;

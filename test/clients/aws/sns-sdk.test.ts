@@ -15,7 +15,7 @@ import {
 } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, ReceiveMessageCommand, type Message } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 const ACCOUNT = 'kubemq:000000000000';
 const queueArn = (name: string): string => `arn:aws:sqs:${ACCOUNT}:${name}`;

@@ -1,6 +1,6 @@
 import type * as Crypto from 'node:crypto';
 import { expect, it, vi } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
+import { startServer } from '../../support/broker/server.ts';
 
 const generation = vi.hoisted(() => {
   let allow = (): void => undefined;

@@ -4,12 +4,12 @@ import { Agent, get, globalAgent } from 'node:https';
 // @ts-expect-error -- it brings no types
 import MessageValidator from 'sns-validator';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
-import { CREDENTIALS, Queues } from './aws-server.js';
-import { Hook, queueArn, Topics } from './sns-rig.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { CREDENTIALS, Queues } from './aws-server.ts';
+import { Hook, queueArn, Topics } from './sns-rig.ts';
 
 type Validate = (message: Record<string, unknown>, done: (error: Error | null) => void) => void;
 const Validator = MessageValidator as new (host?: RegExp) => { validate: Validate };

@@ -6,9 +6,9 @@ import {
 } from '@aws-sdk/client-sns';
 import { createPublicKey, verify, X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { confirm, Hook, queueArn, Topics, type Post } from './sns-rig.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { CREDENTIALS, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { confirm, Hook, queueArn, Topics, type Post } from './sns-rig.ts';
 
 let clock: ManualClock;
 let server: AwsServer;

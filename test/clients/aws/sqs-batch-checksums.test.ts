@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import { SendMessageBatchCommand } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
-import { Queues, startAwsServer } from './aws-server.js';
+import { Queues, startAwsServer } from './aws-server.ts';
 
 it('entries after a failed one have the checksums of their own bodies', async () => {
   const server = await startAwsServer();

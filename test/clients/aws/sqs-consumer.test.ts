@@ -2,7 +2,7 @@ import { GetQueueAttributesCommand, type Message } from '@aws-sdk/client-sqs';
 import { Consumer } from 'sqs-consumer';
 import { Producer } from 'sqs-producer';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { Queues, startAwsServer, type AwsServer } from './aws-server.js';
+import { Queues, startAwsServer, type AwsServer } from './aws-server.ts';
 
 /** Tests sqs-consumer, which most Node.js workers use, and its companion sqs-producer. */
 

@@ -6,8 +6,8 @@ import {
   SetQueueAttributesCommand,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 const clock = new ManualClock();
 let server: AwsServer;

@@ -17,9 +17,9 @@ import {
   type ReceiveMessageCommandInput,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodies, pass, Queues, refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 const clock = new ManualClock();
 let server: AwsServer;

@@ -18,7 +18,7 @@ import {
   type QueueAttributeName,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { refusal, startAwsServer, type AwsServer } from './aws-server.js';
+import { refusal, startAwsServer, type AwsServer } from './aws-server.ts';
 
 /*
  * What Terraform's provider does with its resources: it creates, reads back until every attribute is as it was set (JSON by

@@ -1,8 +1,8 @@
 import { request as httpRequest } from 'node:http';
 import { request as httpsRequest } from 'node:https';
 import { expect, it } from 'vitest';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { startServer } from '../../support/broker/server.js';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 it("queue URLs have the scheme of the request's connection when both HTTP and HTTPS are served", async () => {
   const authority = await TestAuthority.create();

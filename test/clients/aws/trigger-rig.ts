@@ -4,13 +4,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog, type Log, type LogFields } from '../../../src/base/log.js';
-import type { SqsRecord } from '../../../src/connectors/aws/triggers/sqs-event.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { CREDENTIALS, Queues } from './aws-server.js';
-import { Topics } from './sns-rig.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog, type Log, type LogFields } from '../../../src/base/log.ts';
+import type { SqsRecord } from '../../../src/connectors/aws/triggers/sqs-event.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { CREDENTIALS, Queues } from './aws-server.ts';
+import { Topics } from './sns-rig.ts';
 
 export const EVENTUALLY = { timeout: 60_000, interval: 5 };
 

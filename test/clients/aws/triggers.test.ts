@@ -5,13 +5,13 @@ import {
 } from '@aws-sdk/client-sqs';
 import { createHash } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { urlOf } from '../../support/broker/server.js';
-import { bodies } from './aws-server.js';
-import { queueArn } from './sns-rig.js';
-import { EVENTUALLY, startHandler, startWithTriggers, type Invoked, type Reply } from './trigger-rig.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { bodies } from './aws-server.ts';
+import { queueArn } from './sns-rig.ts';
+import { EVENTUALLY, startHandler, startWithTriggers, type Invoked, type Reply } from './trigger-rig.ts';
 
 type Options = Partial<NonNullable<ConfigOverrides['triggers']>[number]>;
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { pass, startAwsServer, type AwsServer } from './aws-server.js';
-import { ARN, bodiesOf, codeOf, FIFO, listIn, RawSqs, type Fields } from './raw-client.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { pass, startAwsServer, type AwsServer } from './aws-server.ts';
+import { ARN, bodiesOf, codeOf, FIFO, listIn, RawSqs, type Fields } from './raw-client.ts';
 
 /*
  * The limits of SQS that no bug report and no recording asks for: each last value that passes, and the first that does not.

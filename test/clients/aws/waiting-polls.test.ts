@@ -2,14 +2,14 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { processSeconds, residentMiB } from '../../../bench/harness/cpu.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { SCALE, scaled } from '../../support/harness/switches.js';
-import { startAwsServer, type AwsServer } from './aws-server.js';
-import type { PollingOrder, PollingReport } from './polling-clients.js';
-import { RawSqs } from './raw-client.js';
+import { processSeconds, residentMiB } from '../../../bench/harness/cpu.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { SCALE, scaled } from '../../support/harness/switches.ts';
+import { startAwsServer, type AwsServer } from './aws-server.ts';
+import type { PollingOrder, PollingReport } from './polling-clients.ts';
+import { RawSqs } from './raw-client.ts';
 
 /** A multiple of a hundred. Each takes a file descriptor in the broker and one in the client. */
 const POLLS = 100 * scaled(5);
@@ -42,7 +42,7 @@ describe('many long polls of clients in another process', () => {
     sqs = new RawSqs(`http://127.0.0.1:${broker.port('aws')}`);
     got = [];
     failures = [];
-    clients = fork(join(import.meta.dirname, 'polling-clients.ts'), { execArgv: ['--import', 'tsx'] });
+    clients = fork(join(import.meta.dirname, 'polling-clients.ts'), { execArgv: [] });
     clients.on('message', (report: PollingReport) => {
       if (report.kind === 'got') got.push(report);
       if (report.kind === 'failed') failures.push(report.error);

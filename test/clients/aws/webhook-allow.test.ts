@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest';
-import { refusal, startAwsServer, type AwsServer } from './aws-server.js';
-import { Hook, Topics } from './sns-rig.js';
+import { refusal, startAwsServer, type AwsServer } from './aws-server.ts';
+import { Hook, Topics } from './sns-rig.ts';
 
 /** Tests CONNECTORS_AWS_WEBHOOK_ALLOW, the hosts that subscriptions may make the broker call. */
 const stops: (() => Promise<void>)[] = [];

@@ -1,11 +1,11 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { QueuesClient, type QueueTransactionMessage } from 'kubemq-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { QueueStats } from '../../../src/core/queue-stats-types.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { startServer } from '../../support/broker/server.js';
-import { expectedAttribute, expectedMetadata } from './wires/expected.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { QueueStats } from '../../../src/core/queue-stats-types.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { expectedAttribute, expectedMetadata } from './wires/expected.ts';
 import {
   channelsOf,
   CONSUMERS,
@@ -19,7 +19,7 @@ import {
   type Producer,
   type ProducerName,
   type Received,
-} from './wires/index.js';
+} from './wires/index.ts';
 
 /**
  * One queue has a name in each protocol. Whatever one SDK sends, every other SDK can receive, settle and see

@@ -3,9 +3,9 @@ import { connect } from 'node:net';
 import { generate } from 'mqtt-packet';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const BODY = 'x'.repeat(1_000);
 const times = <T>(count: number, make: (i: number) => T): T[] =>

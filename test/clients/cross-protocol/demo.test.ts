@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { startServer } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 let broker: RunningBroker;
 beforeAll(async () => {
@@ -10,7 +10,7 @@ beforeAll(async () => {
 afterAll(() => broker.stop());
 
 function demo(environment: Record<string, string>): Promise<{ code: number | null; output: string }> {
-  const child = spawn(process.execPath, ['--no-warnings', '--import', 'tsx', 'scripts/demo.ts'], {
+  const child = spawn(process.execPath, ['--no-warnings', 'scripts/demo.ts'], {
     cwd: new URL('../../..', import.meta.url),
     env: { ...process.env, ...environment },
   });

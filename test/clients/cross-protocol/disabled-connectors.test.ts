@@ -1,9 +1,9 @@
 import { afterAll, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer, type ConnectorName } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer, type ConnectorName } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());

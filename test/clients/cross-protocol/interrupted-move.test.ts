@@ -1,11 +1,11 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { openBroker } from '../../../src/core/broker.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal, type MemoryFaults } from '../../../src/journal/memory/index.js';
-import { startServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { openBroker } from '../../../src/core/broker.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal, type MemoryFaults } from '../../../src/journal/memory/index.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 it('a move that a crash interrupts does not use up the last delivery of a message', async () => {
   const channel = channelName('from');

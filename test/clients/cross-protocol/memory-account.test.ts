@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect, type ChannelModel } from 'amqplib';
 import { connectAsync, type MqttClient } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { metricsOf, urlOf, useServer } from '../../support/broker/server.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { metricsOf, urlOf, useServer } from '../../support/broker/server.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 const MIB = 2 ** 20;
 const BODY = Buffer.alloc(MIB / 4);

@@ -1,12 +1,12 @@
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { callHttp } from '../../../bench/client/call-http.js';
-import { inParallel } from '../../../bench/isolation/clients.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { callHttp } from '../../../bench/client/call-http.ts';
+import { inParallel } from '../../../bench/isolation/clients.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 const MIB = 2 ** 20;
 const LIMIT_BYTES = 16 * MIB;

@@ -1,12 +1,12 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { connect as connectMqtt } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { callHttp } from '../../../bench/client/call-http.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { callHttp } from '../../../bench/client/call-http.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const MIB = 2 ** 20;
 const LIMIT_BYTES = 16 * MIB;

@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 const server = useServer({
   connectors: ['amqp'],

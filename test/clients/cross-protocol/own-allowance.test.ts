@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { NativeConnection } from '../../../bench/client/native.js';
-import { ConnectionPool } from '../../../src/base/memory/connection-pool.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
+import { NativeConnection } from '../../../bench/client/native.ts';
+import { ConnectionPool } from '../../../src/base/memory/connection-pool.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
 
 /* Readers that name no connection share one allowance of memory, so one of them could stall the others. */
 

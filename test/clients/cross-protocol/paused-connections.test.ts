@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 const PATIENT = { timeout: 10_000 };
 

@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { Event, QueueMessagesBatchRequest } from '../../../src/connectors/native/wire/messages.js';
-import { token } from '../security/secured-server.js';
-import { methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.js';
-import { useServer } from '../../support/broker/server.js';
+import { Event, QueueMessagesBatchRequest } from '../../../src/connectors/native/wire/messages.ts';
+import { token } from '../security/secured-server.ts';
+import { methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const amqp = { managementEnable: true, managementPort: 0, webSocketEnable: true, webSocketPort: 0 };
 const BATCH = '/kubemq.kubemq/SendQueueMessagesBatch';

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { BodyBudget, BUDGET_LIMITS } from '../../../src/base/body-budget.js';
-import { contentFrames, methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.js';
-import { startServer } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { BodyBudget, BUDGET_LIMITS } from '../../../src/base/body-budget.ts';
+import { contentFrames, methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 const MIB = 1024 * 1024;
 /** More than the whole budget, so that a second such body cannot fit. */

@@ -1,7 +1,7 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
-import { useServer } from '../../support/broker/server.js';
+import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const server = useServer({ alone: true, connectors: ['amqp'], config: { store: { engine: 'memory' } } });
 let connection: ChannelModel;

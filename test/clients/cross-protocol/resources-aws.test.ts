@@ -6,10 +6,10 @@ import {
 } from '@aws-sdk/client-sns';
 import { GetQueueAttributesCommand, ListQueueTagsCommand, ReceiveMessageCommand } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { confirm, Hook, queueArn } from '../aws/sns-rig.js';
-import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { useServer } from '../../support/broker/server.js';
+import { confirm, Hook, queueArn } from '../aws/sns-rig.ts';
+import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const server = useServer({
   alone: true,

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectClients, subscriptionName, topicName, type Clients } from '../gcp/clients.js';
-import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
-import { useServer } from '../../support/broker/server.js';
+import { connectClients, subscriptionName, topicName, type Clients } from '../gcp/clients.ts';
+import { listResources, ResourceClient } from '../../support/protocol-helpers/resources.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const NOT_FOUND = { code: 5 };
 

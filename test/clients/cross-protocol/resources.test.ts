@@ -1,13 +1,13 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 import {
   getJson,
   listResources,
   ResourceClient,
   type ListedResource,
-} from '../../support/protocol-helpers/resources.js';
-import { useServer } from '../../support/broker/server.js';
+} from '../../support/protocol-helpers/resources.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const EVERY_KIND = { Queues: true, EventsStore: true, Events: true, Commands: true, Queries: true };
 const policyData = JSON.stringify([

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
+import { startServer } from '../../support/broker/server.ts';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
 
 const MIB = 2 ** 20;
 

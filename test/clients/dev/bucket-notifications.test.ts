@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
-import { signingKey } from '../../../src/connectors/aws/wire/signing-key.js';
-import { isSignedWith, readSignature } from '../../../src/connectors/aws/wire/sigv4.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { folderWith, type DevBroker } from '../../support/broker/dev.js';
-import { call, mock, S3, signedFor, startWith, type Handler, type Texts } from './other-services-rig.js';
+import { signingKey } from '../../../src/connectors/aws/wire/signing-key.ts';
+import { isSignedWith, readSignature } from '../../../src/connectors/aws/wire/sigv4.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { folderWith, type DevBroker } from '../../support/broker/dev.ts';
+import { call, mock, S3, signedFor, startWith, type Handler, type Texts } from './other-services-rig.ts';
 
 describe('bucket notifications', () => {
   const QUEUE = 'arn:aws:sqs:eu-west-1:000000000000:uploads';

@@ -5,11 +5,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { banner } from '../../../src/app/dev/banner.js';
-import { clientSetup } from '../../../src/app/dev/client-setup.js';
-import { projectDeclarations } from '../../../src/connectors/gcp/emulator/projects.js';
-import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { banner } from '../../../src/app/dev/banner.ts';
+import { clientSetup } from '../../../src/app/dev/client-setup.ts';
+import { projectDeclarations } from '../../../src/connectors/gcp/emulator/projects.ts';
+import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 const SERVE = { POLYMQ_PROFILE: 'serve', POLYMQ_HOST: '127.0.0.1', STORE_ENGINE: 'memory' };
 

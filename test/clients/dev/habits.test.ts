@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 type Variables = Readonly<Record<string, string>>;
 

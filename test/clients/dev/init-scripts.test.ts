@@ -1,7 +1,7 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { folderWith, spawnDev, startDev, type DevBroker } from '../../support/broker/dev.js';
+import { folderWith, spawnDev, startDev, type DevBroker } from '../../support/broker/dev.ts';
 
 /** A line of shell that runs JavaScript. */
 const node = (code: string): string => `'${process.execPath}' --input-type=module -e '${code}'\n`;

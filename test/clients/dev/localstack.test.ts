@@ -1,7 +1,7 @@
 import { CreateTopicCommand, SNSClient } from '@aws-sdk/client-sns';
 import { CreateQueueCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startDev, type DevBroker } from '../../support/broker/dev.js';
+import { startDev, type DevBroker } from '../../support/broker/dev.ts';
 
 function clientsOf({ url }: DevBroker): { sqs: SQSClient; sns: SNSClient } {
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { DESCRIPTORS, enabledConnectors } from '../../../src/app/serving/connectors.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { folderWith, spawnDev } from '../../support/broker/dev.js';
-import { programArguments } from '../../support/broker/process.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS, enabledConnectors } from '../../../src/app/serving/connectors.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { folderWith, spawnDev } from '../../support/broker/dev.ts';
+import { programArguments } from '../../support/broker/process.ts';
 
 async function configure(
   only: readonly string[] | undefined,

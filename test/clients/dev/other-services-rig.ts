@@ -10,7 +10,7 @@ import {
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import { startDev, type DevBroker } from '../../support/broker/dev.js';
+import { startDev, type DevBroker } from '../../support/broker/dev.ts';
 
 export type Texts = Readonly<Record<string, string>>;
 export type Handler = (request: IncomingMessage, response: ServerResponse) => unknown;

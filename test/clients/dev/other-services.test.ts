@@ -5,12 +5,12 @@ import { Agent, type IncomingMessage, type Server } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { banner } from '../../../src/app/dev/banner.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { bucketOfHost } from '../../../src/connectors/aws/other-services/s3/address.js';
-import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { answerOf, call, mock, open, S3, signedFor, startWith, type Texts } from './other-services-rig.js';
+import { banner } from '../../../src/app/dev/banner.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { bucketOfHost } from '../../../src/connectors/aws/other-services/s3/address.ts';
+import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { answerOf, call, mock, open, S3, signedFor, startWith, type Texts } from './other-services-rig.ts';
 
 const FORM = { 'content-type': 'application/x-www-form-urlencoded' };
 

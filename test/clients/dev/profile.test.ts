@@ -3,10 +3,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { ignoredDevVariables } from '../../../src/app/profile.js';
-import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.js';
-import type { Config } from '../../../src/app/settings.js';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { ignoredDevVariables } from '../../../src/app/profile.ts';
+import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.ts';
+import type { Config } from '../../../src/app/settings.ts';
 
 const read = async (environment: Readonly<Record<string, string>>): Promise<Config> =>
   (await readConfig({ flags: new Map(), environment, all: false })).config;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { imported, written } from '../import/rig.js';
-import { DAY, PATIENT, startKit } from '../test-kit/rig.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { imported, written } from '../import/rig.ts';
+import { DAY, PATIENT, startKit } from '../test-kit/rig.ts';
 
 const topic = topicName('news');
 const TERRAFORM = {

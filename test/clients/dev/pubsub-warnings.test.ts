@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
 
 it('names the setting once when Pub/Sub accepts what `serve` would refuse', async () => {
   const warnings: string[] = [];

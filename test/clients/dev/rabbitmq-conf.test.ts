@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -1,6 +1,6 @@
 import { afterAll, beforeEach, expect } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { arnOf, clientsAt, startReceiver } from './rig.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { arnOf, clientsAt, startReceiver } from './rig.ts';
 
 export const PATIENT = { timeoutMs: 60_000 };
 export const [MINUTE, HOUR] = [60_000, 3_600_000];

@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { busTarget, DEAD, HOUR, JOBS, PATIENT, SHOP, useBusBroker } from './bus-broker.js';
-import { arnOf } from './rig.js';
+import { busTarget, DEAD, HOUR, JOBS, PATIENT, SHOP, useBusBroker } from './bus-broker.ts';
+import { arnOf } from './rig.ts';
 
 const { events, rule, put, bodies, destination, env, mq, receiver, idle, parsed, story, api, deadLetters } =
   await useBusBroker();

@@ -1,7 +1,7 @@
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { busTarget, DEAD, HOUR, JOBS, MINUTE, PATIENT, SHOP, useBusBroker } from './bus-broker.js';
-import { arnOf, clientsAt } from './rig.js';
+import { busTarget, DEAD, HOUR, JOBS, MINUTE, PATIENT, SHOP, useBusBroker } from './bus-broker.ts';
+import { arnOf, clientsAt } from './rig.ts';
 
 const {
   events,

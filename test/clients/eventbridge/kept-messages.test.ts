@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import type { QueueSettings } from '../../../src/core/queue-types.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { arnOf, clientsAt, startReceiver } from './rig.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { QueueSettings } from '../../../src/core/queue-types.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { arnOf, clientsAt, startReceiver } from './rig.ts';
 
 /* Confirmed messages that cannot be delivered wait or become dead letters. */
 

@@ -1,13 +1,13 @@
 import { Readable } from 'node:stream';
 import { expect, it } from 'vitest';
-import { declaredSchedules } from '../../../src/connectors/aws/config/scheduler-schema.js';
-import { readWritten } from '../../../src/input/files/conform.js';
-import { parseYaml } from '../../../src/input/files/yaml.js';
-import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { JOBS, SHOP, useBusBroker } from './bus-broker.js';
-import { arnOf } from './rig.js';
+import { declaredSchedules } from '../../../src/connectors/aws/config/scheduler-schema.ts';
+import { readWritten } from '../../../src/input/files/conform.ts';
+import { parseYaml } from '../../../src/input/files/yaml.ts';
+import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { JOBS, SHOP, useBusBroker } from './bus-broker.ts';
+import { arnOf } from './rig.ts';
 
 const { events, rule, bodies, env, receiver, idle, api } = await useBusBroker();
 

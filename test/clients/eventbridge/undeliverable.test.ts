@@ -1,14 +1,14 @@
 // What Polymq cannot do is refused, unless CONNECTORS_AWS_CAPTURE_DELIVERIES accepts it, as in `dev`.
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodiesIn } from '../../support/broker/backups.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { RecordingLog } from '../../support/core/disk-store.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { arnOf, clientsAt } from './rig.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodiesIn } from '../../support/broker/backups.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { RecordingLog } from '../../support/core/disk-store.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { arnOf, clientsAt } from './rig.ts';
 
 type AwsSettings = NonNullable<NonNullable<ConfigOverrides['connectors']>['aws']>;
 

@@ -1,7 +1,7 @@
 import { connect, type ChannelModel, type ConfirmChannel, type GetMessage, type Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { useObservedServer } from './observed-server.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { useObservedServer } from './observed-server.ts';
 
 const o = useObservedServer([{ alias: 'amqp.default.bridge', channel: 'sqs.bridge' }]);
 const Body = Buffer.from('hello');

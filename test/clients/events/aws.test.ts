@@ -1,7 +1,7 @@
 import { DeleteQueueCommand, PurgeQueueCommand, StartMessageMoveTaskCommand } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { confirm, Hook, queueArn } from '../aws/sns-rig.js';
-import { useObservedServer } from './observed-server.js';
+import { confirm, Hook, queueArn } from '../aws/sns-rig.ts';
+import { useObservedServer } from './observed-server.ts';
 
 const o = useObservedServer();
 const region = (StringValue: string) => ({

@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Hook } from '../aws/sns-rig.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { useObservedServer } from './observed-server.js';
+import { Hook } from '../aws/sns-rig.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { useObservedServer } from './observed-server.ts';
 
 const o = useObservedServer();
 

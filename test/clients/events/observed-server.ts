@@ -1,8 +1,8 @@
 import { afterAll, beforeAll } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { Journeys } from '../../support/console/journeys.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { Journeys } from '../../support/console/journeys.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 interface Observed {
   running: RunningBroker;

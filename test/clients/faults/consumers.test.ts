@@ -2,11 +2,11 @@ import { ReceiveMessageCommand, SendMessageCommand, SQSClient } from '@aws-sdk/c
 import type { ConsumeMessage } from 'amqplib';
 import { EventsClient, EventsStoreClient, EventStoreType } from 'kubemq-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { collect, eventually, subscriptionName, topicName } from '../gcp/clients.js';
-import { amqpLine, bodies, nativeLine, pubSubLine, sqsLine, useRig, type Line } from './drivers.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { collect, eventually, subscriptionName, topicName } from '../gcp/clients.ts';
+import { amqpLine, bodies, nativeLine, pubSubLine, sqsLine, useRig, type Line } from './drivers.ts';
 
 const rig = useRig();
 

@@ -10,12 +10,12 @@ import type { protos } from '@google-cloud/pubsub';
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { QueuesClient } from 'kubemq-js';
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Fault, FaultInput } from '../../../src/core/ports/faults.js';
-import type { MessageEvent } from '../../../src/core/ports/observer.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { connectClients, subscriptionName, topicName, type Clients } from '../gcp/clients.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Fault, FaultInput } from '../../../src/core/ports/faults.ts';
+import type { MessageEvent } from '../../../src/core/ports/observer.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { connectClients, subscriptionName, topicName, type Clients } from '../gcp/clients.ts';
 
 export const HOUR_MS = 3_600_000;
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { randomFrom } from '../../support/harness/random.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
-import { bodies, drain, HOUR_MS, PROTOCOLS, useRig, type Line } from './drivers.js';
+import { randomFrom } from '../../support/harness/random.ts';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
+import { bodies, drain, HOUR_MS, PROTOCOLS, useRig, type Line } from './drivers.ts';
 
 const rig = useRig();
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { FaultInput } from '../../../src/core/ports/faults.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { FaultInput } from '../../../src/core/ports/faults.ts';
 import {
   amqpLine,
   bodies,
@@ -11,7 +11,7 @@ import {
   snsLine,
   sqsLine,
   useRig,
-} from './drivers.js';
+} from './drivers.ts';
 
 const rig = useRig();
 const FAULTS = '/api/v1/test/faults';

@@ -1,5 +1,5 @@
 import { credentials } from '@grpc/grpc-js';
-import type { ManualClock } from '../../../src/base/clock.js';
+import type { ManualClock } from '../../../src/base/clock.ts';
 import { PubSub, v1, type Message, type Subscription } from '@google-cloud/pubsub';
 
 /** Google's clients against a plain-text endpoint, as PUBSUB_EMULATOR_HOST sets them up. */

@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { connect } from 'node:net';
 import { dirname, join } from 'node:path';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 /** Google's Pub/Sub emulator, when this machine has it (and a Java to run it). */
 export interface Emulator {

@@ -1,7 +1,7 @@
 import { AckResponses, type Message } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { connectClients, eventually, type Clients } from './clients.js';
+import { useServer } from '../../support/broker/server.ts';
+import { connectClients, eventually, type Clients } from './clients.ts';
 
 const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });
 let clients: Clients;

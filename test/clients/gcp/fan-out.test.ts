@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { metricsOf, startServer } from '../../support/broker/server.js';
-import { connectClients, subscriptionName, topicName } from './clients.js';
+import { metricsOf, startServer } from '../../support/broker/server.ts';
+import { connectClients, subscriptionName, topicName } from './clients.ts';
 
 const SUBSCRIPTIONS = 10;
 const BODY_BYTES = 1024;

@@ -8,12 +8,12 @@ import {
   type DescMethod,
 } from '@bufbuild/protobuf';
 import { reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect';
-import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
-import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
-import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
-import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import type { Random } from '../../support/harness/random.js';
+import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.ts';
+import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.ts';
+import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.ts';
+import type { Random } from '../../support/harness/random.ts';
 
 /**
  * Generates requests for every method from its descriptor, with valid, nearly valid and misleading

@@ -1,14 +1,14 @@
 import { status } from '@grpc/grpc-js';
 import { Agent, request } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { GrpcLane } from '../../support/protocol-helpers/grpc-lane.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
-import { runClockFast } from '../../support/harness/turns.js';
-import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { GrpcLane } from '../../support/protocol-helpers/grpc-lane.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
+import { runClockFast } from '../../support/harness/turns.ts';
+import { AckIds, grpcInput, IDS, METHODS, restInput, type RestInput } from './fuzz-requests.ts';
 
 /*
  * Every request must get one of the API's answers. The server must never fail internally, hang or

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 export interface GcloudResult {
   readonly code: number;

@@ -1,7 +1,7 @@
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { connectClients, topicName, type Clients } from './clients.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { connectClients, topicName, type Clients } from './clients.ts';
 
 const MIB = 2 ** 20;
 const INVALID = { code: status.INVALID_ARGUMENT };

@@ -1,9 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
-import { connectClients, elapse, eventually, subscriptionName, topicName } from './clients.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { connectClients, elapse, eventually, subscriptionName, topicName } from './clients.ts';
 
 describe('a restart', () => {
   it('keeps topics, subscriptions, backlog and open leases', async () => {

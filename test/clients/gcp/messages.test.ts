@@ -3,11 +3,11 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { Client, credentials, status, type ClientUnaryCall } from '@grpc/grpc-js';
 import { connect } from 'node:net';
 import { once } from 'node:events';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { PullRequestSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { useServer } from '../../support/broker/server.js';
-import { collect, connectClients, subscriptionName, topicName, type Clients, eventually } from './clients.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { PullRequestSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { collect, connectClients, subscriptionName, topicName, type Clients, eventually } from './clients.ts';
 
 const clock = new ManualClock(Date.now());
 const server = useServer({ clock, connectors: ['gcp'], config: { store: { engine: 'memory' } } });

@@ -1,10 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import { createRemoteJWKSet, jwtVerify } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
 import {
   collect,
   connectClients,
@@ -15,8 +15,8 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from './clients.js';
-import { PushEndpoint } from './push-endpoint.js';
+} from './clients.ts';
+import { PushEndpoint } from './push-endpoint.ts';
 
 describe('push', () => {
   const clock = new ManualClock(Date.now());

@@ -6,7 +6,7 @@ import {
   FileDescriptorSetSchema,
 } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
+import { useServer } from '../../support/broker/server.ts';
 
 /** Fields that Google's Node client does not have yet, and rules of the service that its emulator lacks. Through REST. */
 

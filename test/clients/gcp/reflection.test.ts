@@ -8,8 +8,8 @@ import {
 import { credentials, loadPackageDefinition, status, type ServiceClientConstructor } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { describe, expect, it } from 'vitest';
-import { Stream } from '../../support/protocol-helpers/native-streams.js';
-import { startServer } from '../../support/broker/server.js';
+import { Stream } from '../../support/protocol-helpers/native-streams.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 const PROTO = fileURLToPath(
   new URL('../../../src/connectors/native/wire/reflection_v1.proto', import.meta.url),

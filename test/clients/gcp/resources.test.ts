@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { status } from '@grpc/grpc-js';
-import { useServer } from '../../support/broker/server.js';
-import { connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.js';
+import { useServer } from '../../support/broker/server.ts';
+import { connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.ts';
 
 const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });
 let clients: Clients;

@@ -1,8 +1,8 @@
 import { connect, constants, type ClientHttp2Session, type ClientHttp2Stream } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { connectClients, PROJECT, type Clients } from './clients.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { connectClients, PROJECT, type Clients } from './clients.ts';
 
 interface Reply {
   readonly status: number;

@@ -3,9 +3,9 @@ import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { v1 } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
-import { collect, connectClients, eventually, PROJECT, type Clients } from './clients.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
+import { collect, connectClients, eventually, PROJECT, type Clients } from './clients.ts';
 
 type ClientOptions = ConstructorParameters<typeof v1.PublisherClient>[0];
 

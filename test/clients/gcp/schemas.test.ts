@@ -1,9 +1,9 @@
 import { credentials, status } from '@grpc/grpc-js';
 import { Encodings, SchemaTypes, v1 } from '@google-cloud/pubsub';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, useServer } from '../../support/broker/server.js';
-import { collect, connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
+import { collect, connectClients, PROJECT, subscriptionName, topicName, type Clients } from './clients.ts';
 
 const project = `projects/${PROJECT}`;
 const schemaName = (id: string): string => `${project}/schemas/${id}`;

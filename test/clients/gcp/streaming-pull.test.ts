@@ -2,10 +2,10 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { status } from '@grpc/grpc-js';
 import { connect } from 'node:http2';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { StreamingPullRequestSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { useServer } from '../../support/broker/server.js';
+import { StreamingPullRequestSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { useServer } from '../../support/broker/server.ts';
 import {
   connectClients,
   elapse,
@@ -15,7 +15,7 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from './clients.js';
+} from './clients.ts';
 
 const clock = new ManualClock(Date.now());
 const server = useServer({ clock, connectors: ['gcp'], config: { store: { engine: 'memory' } } });

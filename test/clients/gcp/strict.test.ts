@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { startStrictServer } from '../../support/broker/strict.js';
-import { connectClients, PROJECT, subscriptionName, topicName } from './clients.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { startStrictServer } from '../../support/broker/strict.ts';
+import { connectClients, PROJECT, subscriptionName, topicName } from './clients.ts';
 
 const INVALID = { code: status.INVALID_ARGUMENT };
 const topic = topicName('orders');

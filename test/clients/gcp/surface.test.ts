@@ -1,12 +1,12 @@
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import type { DescService } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
-import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
-import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
-import { metricsOf, urlOf, useServer } from '../../support/broker/server.js';
-import { connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.js';
+import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.ts';
+import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.ts';
+import { metricsOf, urlOf, useServer } from '../../support/broker/server.ts';
+import { connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.ts';
 
 const SERVICES: readonly DescService[] = [Publisher, Subscriber, SchemaService, IAMPolicy];
 

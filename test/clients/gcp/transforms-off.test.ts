@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
-import { connectClients, subscriptionName, topicName } from './clients.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { connectClients, subscriptionName, topicName } from './clients.ts';
 
 const messageTransforms = [
   { javascriptUdf: { functionName: 'f', code: 'const f = (m) => ({ data: m.data.toUpperCase() });' } },

@@ -1,9 +1,9 @@
 import { deflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { collect, connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.js';
-import { PushEndpoint } from './push-endpoint.js';
+import { useServer } from '../../support/broker/server.ts';
+import { collect, connectClients, eventually, subscriptionName, topicName, type Clients } from './clients.ts';
+import { PushEndpoint } from './push-endpoint.ts';
 
 describe('message transforms', () => {
   const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });

@@ -1,6 +1,6 @@
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { converted, imported, written } from './rig.js';
+import { converted, imported, written } from './rig.ts';
 
 describe("Azure's files", () => {
   const config = (sql: string): string => `{ // A comment

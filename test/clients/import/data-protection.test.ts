@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { polymq, written } from './rig.js';
+import { polymq, written } from './rig.ts';
 
 const FILES = {
   CloudFormation: {

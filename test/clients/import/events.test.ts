@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { converted, written } from './rig.js';
+import { converted, written } from './rig.ts';
 
 /** Converts a file and starts a broker from the result. No rule is due or matched, so nothing connects to an endpoint. */
 const imported = (text: string) =>

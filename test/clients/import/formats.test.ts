@@ -6,8 +6,8 @@ import { PublishCommand, SNSClient } from '@aws-sdk/client-sns';
 import { ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { converted, polymq, sample, written } from './rig.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { converted, polymq, sample, written } from './rig.ts';
 
 /** A server of this test, and the number of requests that it got. */
 async function listener(): Promise<{ readonly url: string; readonly requests: () => number }> {

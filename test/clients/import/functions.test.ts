@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { polymq, written } from './rig.js';
+import { polymq, written } from './rig.ts';
 
 interface Imported {
   readonly functions?: readonly object[];

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { polymq, written } from './rig.js';
+import { polymq, written } from './rig.ts';
 
 /** One line for each level, which gets its own number and that of the level below. */
 const levels = (count: number, line: (level: number, below: number) => string): string =>

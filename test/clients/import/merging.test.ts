@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { polymq, sample, written } from './rig.js';
+import { polymq, sample, written } from './rig.ts';
 
 interface Shown {
   readonly connectors: {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { imported, polymq, written } from './rig.js';
+import { imported, polymq, written } from './rig.ts';
 
 const arm = (resources: object, more: object = {}): string =>
   JSON.stringify({ $schema: 'deploymentTemplate.json#', languageVersion: '2.0', resources, ...more });

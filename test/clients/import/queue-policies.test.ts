@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { allowsSender } from '../../../src/connectors/aws/shared/access/policy-evaluation.js';
-import { arnOf } from '../eventbridge/rig.js';
-import { imported } from './rig.js';
+import { allowsSender } from '../../../src/connectors/aws/shared/access/policy-evaluation.ts';
+import { arnOf } from '../eventbridge/rig.ts';
+import { imported } from './rig.ts';
 
 /** The imported queues that the topic `news` and the rule `r` may send to. */
 async function reachable(files: Record<string, string>) {

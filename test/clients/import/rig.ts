@@ -3,12 +3,12 @@ import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
 
 export interface Result {
   readonly code: number;

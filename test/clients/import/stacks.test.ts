@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { polymq, written } from './rig.js';
+import { polymq, written } from './rig.ts';
 
 interface Entry {
   readonly name: string;

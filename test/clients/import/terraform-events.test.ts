@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { clientsAt } from '../eventbridge/rig.js';
-import { converted, imported, written } from './rig.js';
+import { clientsAt } from '../eventbridge/rig.ts';
+import { converted, imported, written } from './rig.ts';
 
 describe("Terraform's EventBridge and Scheduler resources", () => {
   const QUEUE = 'resource "aws_sqs_queue" "q" { name = "q" }\n';

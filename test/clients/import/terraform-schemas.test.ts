@@ -1,8 +1,8 @@
 import { dirname } from 'node:path';
 import { expect, it } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { record, registryAt } from '../kafka/schema-registry/registry-client.js';
-import { polymq, startedFrom, written } from './rig.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { record, registryAt } from '../kafka/schema-registry/registry-client.ts';
+import { polymq, startedFrom, written } from './rig.ts';
 
 const referring = (
   name: string,

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { imported, polymq, sample, written } from './rig.js';
+import { imported, polymq, sample, written } from './rig.ts';
 
 const VARIABLES = `variable "none" {
   type = list(string)

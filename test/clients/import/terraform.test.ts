@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { converted, imported, polymq, written } from './rig.js';
+import { converted, imported, polymq, written } from './rig.ts';
 
 describe('Terraform', () => {
   it('expands variables, for_each and references, and lists other resources', async () => {

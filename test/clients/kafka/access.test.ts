@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { HANDLERS } from '../../../src/connectors/kafka/requests/index.js';
-import type { ApiName } from '../../../src/connectors/kafka/wire/codec.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { useServer } from '../../support/broker/server.js';
-import { batchOf, wireOf } from './kafka-server.js';
-import { ROWS } from './request-rows.js';
+import { HANDLERS } from '../../../src/connectors/kafka/requests/index.ts';
+import type { ApiName } from '../../../src/connectors/kafka/wire/codec.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { batchOf, wireOf } from './kafka-server.ts';
+import { ROWS } from './request-rows.ts';
 
 /** No pattern matches the channel of a further partition, such as `kafka.Fetch~3`. */
 const KINDS = {

@@ -2,22 +2,22 @@
 import { join } from 'node:path';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import { runCli } from '../../support/broker/cli.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { metricsOf, startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { metricsOf, startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.ts';
 import {
   logInWithPlain,
   logInWithScram,
   scramCredential,
-} from '../../support/protocol-helpers/kafka-logins.js';
-import type { KafkaWireClient as Wire } from '../../support/protocol-helpers/kafka-wire.js';
-import { attempt, ENTRANCES } from '../security/entrances.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+} from '../../support/protocol-helpers/kafka-logins.ts';
+import type { KafkaWireClient as Wire } from '../../support/protocol-helpers/kafka-wire.ts';
+import { attempt, ENTRANCES } from '../security/entrances.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 const password = 'the-password';
 const FIXTURE = { authorizer: true, superUsers: 'auto' };

@@ -1,12 +1,12 @@
 import kafkajs from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { type Log, silentLog } from '../../../src/base/log.js';
-import { FORMAT } from '../../../src/connectors/kafka/records/translator.js';
-import { channelOf, TOPIC_KIND } from '../../../src/connectors/kafka/topics/names.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { startServer, type ServerOptions } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import { type Log, silentLog } from '../../../src/base/log.ts';
+import { FORMAT } from '../../../src/connectors/kafka/records/translator.ts';
+import { channelOf, TOPIC_KIND } from '../../../src/connectors/kafka/topics/names.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { startServer, type ServerOptions } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 async function start(options: ServerOptions = {}) {
   const warnings: string[] = [];

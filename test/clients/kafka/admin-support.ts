@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
-import { runProgram } from '../../../src/app/cli/program.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { batchOf } from './kafka-server.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { batchOf } from './kafka-server.ts';
 
 /** The admin API's routes for topics and groups. */
 export class KafkaAdminApi extends AdminApi {

@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { DIFFERENCES } from './kafka-differences.js';
-import { Dialogue, type Answers } from './probe.js';
-import { PROBES } from './probes/index.js';
-import { STRICT_PROBES } from './probes/tools.js';
+import { useServer } from '../../support/broker/server.ts';
+import { DIFFERENCES } from './kafka-differences.ts';
+import { Dialogue, type Answers } from './probe.ts';
+import { PROBES } from './probes/index.ts';
+import { STRICT_PROBES } from './probes/tools.ts';
 
 const RECORDED = JSON.parse(
   readFileSync(new URL('kafka-4.4-answers.json', import.meta.url), 'utf8'),

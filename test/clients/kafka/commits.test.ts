@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.js';
-import { useServer } from '../../support/broker/server.js';
-import { autoCreate, wireOf } from './kafka-server.js';
+import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { autoCreate, wireOf } from './kafka-server.ts';
 
 const server = useServer({ connectors: ['kafka'], alone: true });
 

@@ -1,8 +1,8 @@
 import { CompressionTypes } from 'kafkajs';
 import { describe, expect, it, vi } from 'vitest';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { useServer } from '../../support/broker/server.js';
-import { batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 const DAY_MS = 24 * 3_600_000;
 const topics = [{ name: 'table', configs: { 'cleanup.policy': 'compact' } }];

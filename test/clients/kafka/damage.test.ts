@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { startServer } from '../../support/broker/server.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
-import { warningLog } from '../../support/cluster/nats-node.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { newWriter } from '../../support/kafka/stored-state.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
+import { warningLog } from '../../support/cluster/nats-node.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { newWriter } from '../../support/kafka/stored-state.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 /** The start of a stored abort marker with the offset 2: the batch tag, the kind, the offset and the count. */
 const ABORT_MARKER = Buffer.from([0x80, 3, 2, 1]);

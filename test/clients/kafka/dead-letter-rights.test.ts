@@ -1,10 +1,10 @@
 /* Whoever chooses a share group's dead-letter topic must not get records that it may not read. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.js';
-import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import { batchOf, fetchFrom, produce, wireOf } from './kafka-server.js';
-import { folderWith } from '../../support/broker/dev.js';
+import { startServer } from '../../support/broker/server.ts';
+import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.ts';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
+import { batchOf, fetchFrom, produce, wireOf } from './kafka-server.ts';
+import { folderWith } from '../../support/broker/dev.ts';
 
 const password = 'the-password';
 const TOPIC = { 'errors.deadletterqueue.topic.name': 'dlq.ops' };

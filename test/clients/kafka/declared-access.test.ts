@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.js';
-import { connected, kafkaOf, wireOf } from './kafka-server.js';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.ts';
+import { connected, kafkaOf, wireOf } from './kafka-server.ts';
 
 const ORDERS = { principal: 'User:shop', resourceType: 'topic', resourceName: 'orders' };
 const ENFORCING = {

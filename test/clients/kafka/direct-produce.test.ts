@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { batchOf, fetchFrom, wireOf } from './kafka-server.js';
+import { useServer } from '../../support/broker/server.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { batchOf, fetchFrom, wireOf } from './kafka-server.ts';
 
 const direct = useServer({ connectors: ['kafka'] });
 const general = useServer({ connectors: ['kafka'] });

@@ -1,7 +1,7 @@
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
-import { metricsOf, useServer } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
+import { metricsOf, useServer } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
 
 const server = useServer({ connectors: ['kafka', 'gcp'], alone: true });
 

@@ -2,15 +2,15 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
+import { ManualClock } from '../../../src/base/clock.ts';
 import {
   EXTERNAL_LIMITS,
   ExternalSource,
-} from '../../../src/connectors/kafka/schema-registry/records/external-source.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { cli, KafkaAdminApi } from './admin-support.js';
-import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
-import { avroOf, ORDER, prefixed, produceTo, register, startWithSchemas } from './schema-rig.js';
+} from '../../../src/connectors/kafka/schema-registry/records/external-source.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { cli, KafkaAdminApi } from './admin-support.ts';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
+import { avroOf, ORDER, prefixed, produceTo, register, startWithSchemas } from './schema-rig.ts';
 
 const PAID = { order: 'A-101', total: 12, state: 'PAID' };
 const POLL = { timeout: 60_000 };

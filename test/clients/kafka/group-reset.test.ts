@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { connected, kafkaOf } from './kafka-server.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { connected, kafkaOf } from './kafka-server.ts';
 
 const config = { testApi: { enable: true }, connectors: { kafka: { groupInitialRebalanceDelayMs: 0 } } };
 const server = useServer({ connectors: ['kafka'], config, alone: true });

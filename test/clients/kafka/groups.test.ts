@@ -3,12 +3,12 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import {
   encodeAssignment,
   encodeSubscription,
-} from '../../../src/connectors/kafka/wire/consumer-protocol.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { startServer, useServer } from '../../support/broker/server.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { autoCreate, connected, kafkaOf, wireOf } from './kafka-server.js';
+} from '../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { autoCreate, connected, kafkaOf, wireOf } from './kafka-server.ts';
 
 const config = { connectors: { kafka: { groupInitialRebalanceDelayMs: 0, numPartitions: 2 } } };
 const server = useServer({ connectors: ['kafka'], config });

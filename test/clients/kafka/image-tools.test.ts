@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { runTool } from '../../../src/connectors/kafka/tools/run-tool.js';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { connected, kafkaOf } from './kafka-server.js';
+import { runTool } from '../../../src/connectors/kafka/tools/run-tool.ts';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { connected, kafkaOf } from './kafka-server.ts';
 
 /** The exit code, a colon and the output. */
 async function run(command: string): Promise<string> {

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { banner } from '../../../src/app/dev/banner.js';
-import { readConfig, unknownVariables } from '../../../src/app/read-config.js';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { connected, kafkaOf, wireOf } from './kafka-server.js';
-import { scramCredential } from '../../support/protocol-helpers/kafka-logins.js';
+import { banner } from '../../../src/app/dev/banner.ts';
+import { readConfig, unknownVariables } from '../../../src/app/read-config.ts';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { connected, kafkaOf, wireOf } from './kafka-server.ts';
+import { scramCredential } from '../../support/protocol-helpers/kafka-logins.ts';
 
 type Variables = Readonly<Record<string, string>>;
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { adopting, partsAt } from '../../compare/kafka/matching.js';
-import { isClassic, type Step } from '../../compare/kafka/steps.js';
-import type { Difference as ScriptDifference } from '../../compare/suite.js';
-import { mapLines } from '../../compare/views.js';
+import { adopting, partsAt } from '../../compare/kafka/matching.ts';
+import { isClassic, type Step } from '../../compare/kafka/steps.ts';
+import type { Difference as ScriptDifference } from '../../compare/suite.ts';
+import { mapLines } from '../../compare/views.ts';
 
 /** A request that Polymq answers differently from Kafka 4.4: the probe, the label, and Polymq's answer. */
 type Difference = readonly [probe: string, label: string, answer: string];

@@ -1,14 +1,14 @@
 import { Kafka, logLevel, type KafkaConfig } from 'kafkajs';
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
 import {
   buildBatch,
   type BatchOptions,
   type NewRecord,
-} from '../../../src/connectors/kafka/wire/batch/build.js';
-import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
+} from '../../../src/connectors/kafka/wire/batch/build.ts';
+import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
 
 process.env['KAFKAJS_NO_PARTITIONER_WARNING'] = '1';
 

@@ -7,10 +7,10 @@ import {
   type ProducerConfig,
 } from 'kafkajs';
 import { expect, onTestFinished } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import type { Trace, TraceSearch } from '../../../src/app/testing/types.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { connected } from './kafka-server.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import type { Trace, TraceSearch } from '../../../src/app/testing/types.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { connected } from './kafka-server.ts';
 
 /** For a wait that must succeed, on any machine. */
 export const PATIENT = { timeoutMs: 60_000 };

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readBatchHeader, splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
-import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.js';
-import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
+import { readBatchHeader, splitBatches } from '../../../src/connectors/kafka/wire/batch/header.ts';
+import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.ts';
+import { errorName } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
 
 /** A dialogue of raw requests. Its name is also that of its topic, its group and its transactional id. */
 export type Probe = (dialogue: Dialogue) => Promise<void>;

@@ -1,10 +1,10 @@
 // `npm run record -- kafka`: runs every probe against the Apache Kafka of `npm run test:setup`, and saves its answers.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Dialogue } from './probe.js';
-import { PROBES } from './probes/index.js';
-import { STRICT_PROBES } from './probes/tools.js';
-import { startReferenceKafka } from './reference-kafka.js';
+import { Dialogue } from './probe.ts';
+import { PROBES } from './probes/index.ts';
+import { STRICT_PROBES } from './probes/tools.ts';
+import { startReferenceKafka } from './reference-kafka.ts';
 
 const SETTLE_MS = 500;
 

@@ -1,9 +1,9 @@
 import { CompressionTypes } from 'kafkajs';
 import { describe, expect, it } from 'vitest';
-import { APIS, encodeRequest } from '../../../src/connectors/kafka/wire/codec.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { useServer } from '../../support/broker/server.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import { APIS, encodeRequest } from '../../../src/connectors/kafka/wire/codec.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 const server = useServer({ connectors: ['kafka'] });
 

@@ -1,5 +1,5 @@
-import { JVM_FLAGS, startRealKafka, type RealKafka } from '../../support/protocol-helpers/kafka-java.js';
-import { Dialogue } from './probe.js';
+import { JVM_FLAGS, startRealKafka, type RealKafka } from '../../support/protocol-helpers/kafka-java.ts';
+import { Dialogue } from './probe.ts';
 
 const NEVER_MS = 2 ** 31 - 1;
 

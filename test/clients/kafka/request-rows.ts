@@ -1,6 +1,6 @@
-import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
-import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { batchOf } from './kafka-server.js';
+import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.ts';
+import type { Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import { batchOf } from './kafka-server.ts';
 
 type Need = 'read' | 'write' | 'describe';
 

@@ -1,14 +1,14 @@
 import { gzipSync } from 'node:zlib';
 import { Partitioners } from 'kafkajs';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { partitionOfKey } from '../../../src/connectors/kafka/records/partitioner.js';
-import { lagMetrics } from '../../../src/connectors/kafka/resources/metrics.js';
-import { metricsOf, startServer, urlOf, useServer } from '../../support/broker/server.js';
-import { connectClient, mcpInProcess } from '../../support/protocol-helpers/mcp.js';
-import { cli, KafkaAdminApi, transact } from './admin-support.js';
-import { batchOf, commit, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
-import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { partitionOfKey } from '../../../src/connectors/kafka/records/partitioner.ts';
+import { lagMetrics } from '../../../src/connectors/kafka/resources/metrics.ts';
+import { metricsOf, startServer, urlOf, useServer } from '../../support/broker/server.ts';
+import { connectClient, mcpInProcess } from '../../support/protocol-helpers/mcp.ts';
+import { cli, KafkaAdminApi, transact } from './admin-support.ts';
+import { batchOf, commit, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.ts';
 
 const server = useServer({
   connectors: ['kafka', 'native'],

@@ -1,13 +1,13 @@
 import { SignJWT } from 'jose';
 import { Kafka, logLevel, type KafkaConfig, type SASLOptions } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { startServer, useServer } from '../../support/broker/server.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { connected, wireOf } from './kafka-server.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { connected, wireOf } from './kafka-server.ts';
 
 const KEY = 'a secret that is long enough for every algorithm: 0123456789abcdef';
 const AUTHENTICATION = { enable: true, jwtConfig: { key: KEY } };

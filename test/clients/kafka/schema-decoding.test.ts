@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { cli, KafkaAdminApi } from './admin-support.js';
-import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
-import { avroOf, ORDER, ORDER_KEY, prefixed, produceTo, register, startWithSchemas } from './schema-rig.js';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { cli, KafkaAdminApi } from './admin-support.ts';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
+import { avroOf, ORDER, ORDER_KEY, prefixed, produceTo, register, startWithSchemas } from './schema-rig.ts';
 
 const PAID = { order: 'A-101', total: 1234, state: 'PAID' };
 const PAID_JSON = JSON.stringify(PAID);

@@ -1,9 +1,9 @@
 import avro from 'avsc';
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { KafkaAdminApi } from './admin-support.js';
-import { batchOf, produce, wireOf } from './kafka-server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { KafkaAdminApi } from './admin-support.ts';
+import { batchOf, produce, wireOf } from './kafka-server.ts';
 
 export const ORDER = {
   type: 'record',

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { BatchService } from '../../../src/core/log/batches/batch-service.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import { batchOf, commit, connected, fetchFrom, produce, wireOf } from './kafka-server.js';
-import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
-import { featuresInUse, LOG_WINDOWS } from '../../../src/core/ports/store-features.js';
-import { metricsOf, startServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { KafkaAdminApi } from './admin-support.js';
+import { BatchService } from '../../../src/core/log/batches/batch-service.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
+import { batchOf, commit, connected, fetchFrom, produce, wireOf } from './kafka-server.ts';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
+import { featuresInUse, LOG_WINDOWS } from '../../../src/core/ports/store-features.ts';
+import { metricsOf, startServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { KafkaAdminApi } from './admin-support.ts';
 
 const LOCK_MS = 3_600_000;
 const DEAD_LETTERS = {

@@ -1,13 +1,13 @@
 import { connect, type ConsumeMessage } from 'amqplib';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { partsOfTags, tagsOfParts } from '../../../src/connectors/kafka/records/tags.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer, useServer, type ConnectorName } from '../../support/broker/server.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { KafkaAdminApi, transact } from './admin-support.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { partsOfTags, tagsOfParts } from '../../../src/connectors/kafka/records/tags.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer, useServer, type ConnectorName } from '../../support/broker/server.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { KafkaAdminApi, transact } from './admin-support.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 const server = useServer();
 let api: KafkaAdminApi;

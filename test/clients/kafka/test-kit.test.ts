@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { batchOf, connected, fetchFrom, produce } from './kafka-server.js';
-import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { batchOf, connected, fetchFrom, produce } from './kafka-server.ts';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
 
 const DAY = 24 * 3_600_000;
 

@@ -1,14 +1,14 @@
 import { ConfigResourceTypes } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { ErrorCode, errorName } from '../../../src/connectors/kafka/wire/errors.js';
-import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { ErrorCode, errorName } from '../../../src/connectors/kafka/wire/errors.ts';
+import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, produce, wireOf } from './kafka-server.ts';
 
 const server = useServer({ connectors: ['kafka'] });
 const TOPIC = 2;

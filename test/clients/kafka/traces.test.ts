@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { autoCreate, batchOf, connected, fetchFrom, produce } from './kafka-server.js';
-import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.js';
+import { autoCreate, batchOf, connected, fetchFrom, produce } from './kafka-server.ts';
+import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
 
 const FIRST = 'orders-0@0';
 

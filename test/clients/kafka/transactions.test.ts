@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/deferred.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { BatchService } from '../../../src/core/log/batches/batch-service.js';
-import { useServer } from '../../support/broker/server.js';
-import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, wireOf } from './kafka-server.js';
+import { deferred } from '../../../src/base/deferred.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { BatchService } from '../../../src/core/log/batches/batch-service.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { autoCreate, batchOf, connected, fetchFrom, kafkaOf, wireOf } from './kafka-server.ts';
 
 const server = useServer({
   connectors: ['kafka'],

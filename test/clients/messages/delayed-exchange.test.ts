@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { useServer } from '../../support/broker/server.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const server = useServer({ connectors: ['amqp'] });
 

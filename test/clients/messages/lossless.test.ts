@@ -1,10 +1,10 @@
 import { connect, type ChannelModel, type ConfirmChannel, type GetMessage } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/broker/cli.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { useObservedServer } from '../events/observed-server.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { useObservedServer } from '../events/observed-server.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
 
 const o = useObservedServer();
 const polymq = (line: string, input?: string) => runCli(o.running, line.split(' '), input);

@@ -2,13 +2,13 @@ import { createHash } from 'node:crypto';
 import { DeleteQueueCommand } from '@aws-sdk/client-sqs';
 import { connect, type ChannelModel, type ConfirmChannel, type GetMessage } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf } from '../../support/broker/server.js';
-import { bodies } from '../aws/aws-server.js';
-import { confirm, Hook, queueArn } from '../aws/sns-rig.js';
-import { useObservedServer } from '../events/observed-server.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { bodies } from '../aws/aws-server.ts';
+import { confirm, Hook, queueArn } from '../aws/sns-rig.ts';
+import { useObservedServer } from '../events/observed-server.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
 
 interface Shown {
   ref: string;

@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/broker/cli.js';
-import { useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const server = useServer({ alone: true, config: { store: { engine: 'memory' } } });
 const polymq = (line: string, input?: string | Buffer) => runCli(server(), line.split(' '), input);

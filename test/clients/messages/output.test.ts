@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import type { Terminal } from '../../../src/app/cli/terminal/output.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf } from '../../support/broker/server.js';
-import { useObservedServer } from '../events/observed-server.js';
+import type { Terminal } from '../../../src/app/cli/terminal/output.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { useObservedServer } from '../events/observed-server.ts';
 
 const o = useObservedServer();
 

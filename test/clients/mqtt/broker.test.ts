@@ -1,15 +1,15 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { metricsOf, startServer, type ServerOptions } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { warningLog } from '../../support/cluster/nats-node.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { metricsOf, startServer, type ServerOptions } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { warningLog } from '../../support/cluster/nats-node.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 async function start(options: ServerOptions = {}) {
   const running: RunningBroker = await startServer({ connectors: ['mqtt'], alone: true, ...options });

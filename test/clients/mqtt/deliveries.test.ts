@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
+import { startServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 
 const SHARED = '$share/g/data';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
-import { startServer, type ServerOptions } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
+import { startServer, type ServerOptions } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const SHARED = '$share/g/data';
 const QUEUE = channelName('mqtt.~share.g~data');

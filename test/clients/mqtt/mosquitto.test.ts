@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { connect } from 'amqplib';
 import { generate, type IConnectPacket, type IPublishPacket, type Packet } from 'mqtt-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 
 async function start(config: ServerOptions['config'] = {}, options: ServerOptions = {}) {
   const running = await startServer({ connectors: ['mqtt'], alone: true, config, ...options });

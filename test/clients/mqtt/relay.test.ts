@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startServer } from '../../support/broker/server.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
+import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 
 describe.each([
   ['in', sessionChannel('relay')],

@@ -3,8 +3,8 @@ import { connectAsync } from 'mqtt';
 import { generate, parser, type IConnectPacket, type IPublishPacket } from 'mqtt-packet';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { useServer } from '../../support/broker/server.js';
-import { persistent, RawMqtt, unique } from '../../support/protocol-helpers/mqtt-wire.js';
+import { useServer } from '../../support/broker/server.ts';
+import { persistent, RawMqtt, unique } from '../../support/protocol-helpers/mqtt-wire.ts';
 
 const server = useServer({
   connectors: ['mqtt'],

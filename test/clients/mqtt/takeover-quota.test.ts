@@ -1,6 +1,6 @@
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
+import { useServer } from '../../support/broker/server.ts';
 
 const server = useServer({ connectors: ['mqtt'], alone: true, config: { quotas: { connections: 1 } } });
 

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectHttp2 } from 'node:http2';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 beforeEach(async () => {

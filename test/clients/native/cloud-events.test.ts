@@ -1,11 +1,11 @@
 import { CloudEvent, HTTP, type Message } from 'cloudevents';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.js';
-import { Refusal } from '../../../src/connectors/native/cloud-events/refusal.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { Identity } from '../../../src/connectors/kit/access/identity.ts';
+import { readEvent } from '../../../src/connectors/native/cloud-events/read-event.ts';
+import { Refusal } from '../../../src/connectors/native/cloud-events/refusal.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   startMemoryServer,
   startNativeServer,
@@ -13,7 +13,7 @@ import {
   type MemoryServer,
   type NativeServer,
   type NativeServerOptions,
-} from './native-server.js';
+} from './native-server.ts';
 
 let server: NativeServer;
 beforeAll(async () => {

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { lineTo } from './line.js';
-import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { lineTo } from './line.ts';
+import { pass, startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 let client: NativeClient;

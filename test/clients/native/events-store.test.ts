@@ -1,11 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import type { ReceivedEvent } from '../../support/protocol-helpers/native-shapes.js';
-import type { Subscription } from '../../support/protocol-helpers/native-streams.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import type { ReceivedEvent } from '../../support/protocol-helpers/native-shapes.ts';
+import type { Subscription } from '../../support/protocol-helpers/native-streams.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 const Start = { new: 1, first: 2, last: 3, sequence: 4, time: 5, delta: 6 } as const;
 

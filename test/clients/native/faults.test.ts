@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { OWN_TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
-import type { MemoryFaults } from '../../../src/journal/memory/index.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { startMemoryServer, until, type MemoryServer, type NativeServerOptions } from './native-server.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { OWN_TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.ts';
+import type { MemoryFaults } from '../../../src/journal/memory/index.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { startMemoryServer, until, type MemoryServer, type NativeServerOptions } from './native-server.ts';
 
 const Body = Buffer.from('x');
 const ClientID = 'c';

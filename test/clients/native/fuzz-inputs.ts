@@ -1,5 +1,5 @@
-import * as wire from '../../../src/connectors/native/wire/messages.js';
-import type { Random } from '../../support/harness/random.js';
+import * as wire from '../../../src/connectors/native/wire/messages.ts';
+import type { Random } from '../../support/harness/random.ts';
 
 /** Mutated requests of the native API: JSON for REST, and bytes for gRPC. */
 

@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import * as messages from '../../../src/connectors/native/wire/messages.js';
-import { MessageType, type Fields } from '../../../src/connectors/native/wire/protobuf.js';
-import { MalformedMessage } from '../../../src/base/protobuf/reader.js';
-import { GrpcLane } from '../../support/protocol-helpers/grpc-lane.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { scaled, seedOr } from '../../support/harness/switches.js';
-import { runClockFast } from '../../support/harness/turns.js';
-import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inputs.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import * as messages from '../../../src/connectors/native/wire/messages.ts';
+import { MessageType, type Fields } from '../../../src/connectors/native/wire/protobuf.ts';
+import { MalformedMessage } from '../../../src/base/protobuf/reader.ts';
+import { GrpcLane } from '../../support/protocol-helpers/grpc-lane.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
+import { runClockFast } from '../../support/harness/turns.ts';
+import { CALLS, damaged, grpcInput, restInput, type RestInput } from './fuzz-inputs.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 /*
  * Every input must get one of the API's answers. The server must never fail internally, hang or

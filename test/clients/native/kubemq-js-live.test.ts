@@ -1,7 +1,7 @@
 import { CommandsClient, EventsClient, QueriesClient, Utils, type Config } from 'kubemq-js';
 import type { QueriesReceiveMessage } from 'kubemq-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 /** The published client, unchanged: live events, commands and queries. */
 let server: NativeServer;

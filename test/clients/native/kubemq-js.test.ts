@@ -1,7 +1,7 @@
 import { EventStoreType, EventsStoreClient, QueuesClient, Utils, type Config } from 'kubemq-js';
 import type { EventsStoreReceiveMessage, EventsStoreSendResult, QueueTransactionMessage } from 'kubemq-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 /** The published client, unchanged: kubemq-js 1.2.3. It cannot send tags; those are tested with a client of our own. */
 let server: NativeServer;

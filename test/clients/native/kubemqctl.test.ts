@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import { startDev, type DevBroker } from '../../support/broker/dev.js';
+import { startDev, type DevBroker } from '../../support/broker/dev.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 

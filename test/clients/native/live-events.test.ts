@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 let client: NativeClient;

@@ -1,22 +1,22 @@
 import * as v from 'valibot';
-import type { ClusterRoot } from '../../../src/app/cluster/root.js';
-import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
+import type { ClusterRoot } from '../../../src/app/cluster/root.ts';
+import { SystemClock, type Clock, type ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
 import {
   cloudEventsConfigSchema,
   type CloudEventsConfig,
-} from '../../../src/connectors/native/cloud-events/config.js';
-import type { Connector } from '../../../src/connectors/kit/connector.js';
-import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import { nativeConfigSchema } from '../../../src/connectors/native/config.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.js';
-import { startConnector, withConnectors } from '../../support/broker/access.js';
-import { clusterUrl, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { startServer } from '../../support/broker/server.js';
-import { restConfigSchema, type RestConfig } from '../../../src/connectors/native/rest/config.js';
+} from '../../../src/connectors/native/cloud-events/config.ts';
+import type { Connector } from '../../../src/connectors/kit/connector.ts';
+import type { Identity } from '../../../src/connectors/kit/access/identity.ts';
+import { nativeConfigSchema } from '../../../src/connectors/native/config.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { MemoryJournal, type MemoryJournalOptions } from '../../../src/journal/memory/index.ts';
+import { startConnector, withConnectors } from '../../support/broker/access.ts';
+import { clusterUrl, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { restConfigSchema, type RestConfig } from '../../../src/connectors/native/rest/config.ts';
 
 /** The native API, and clients of it. */
 export interface NativeServer {

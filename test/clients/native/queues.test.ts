@@ -1,9 +1,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { lineTo } from './line.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { lineTo } from './line.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 let client: NativeClient;

@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { pass, startNativeServer, until, type NativeServer } from './native-server.ts';
 
 /** Bugs that other brokers and their clients had, as tests of the right behaviour. */
 let server: NativeServer;

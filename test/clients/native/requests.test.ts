@@ -1,14 +1,14 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 import {
   Downstream,
   type ReceivedRequest,
   type Response,
-} from '../../support/protocol-helpers/native-shapes.js';
-import type { Subscription } from '../../support/protocol-helpers/native-streams.js';
-import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
+} from '../../support/protocol-helpers/native-shapes.ts';
+import type { Subscription } from '../../support/protocol-helpers/native-streams.ts';
+import { pass, startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 let client: NativeClient;

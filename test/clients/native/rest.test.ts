@@ -3,10 +3,10 @@ import { connect } from 'node:net';
 import { once } from 'node:events';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Identity } from '../../../src/connectors/kit/access/identity.js';
-import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import type { Identity } from '../../../src/connectors/kit/access/identity.ts';
+import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 beforeEach(async () => {

@@ -4,9 +4,9 @@ import { loadSync } from '@grpc/proto-loader';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
 import { fromBinary } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { protoFiles } from '../../../src/connectors/native/wire/descriptor.js';
-import { Stream } from '../../support/protocol-helpers/native-streams.js';
-import { startNativeServer, type NativeServer } from './native-server.js';
+import { protoFiles } from '../../../src/connectors/native/wire/descriptor.ts';
+import { Stream } from '../../support/protocol-helpers/native-streams.ts';
+import { startNativeServer, type NativeServer } from './native-server.ts';
 
 const folder = fileURLToPath(new URL('../../../src/connectors/native/wire', import.meta.url));
 

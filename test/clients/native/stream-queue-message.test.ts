@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import type { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import type { StreamRequest, StreamResponse } from '../../support/protocol-helpers/native-shapes.js';
-import type { Stream } from '../../support/protocol-helpers/native-streams.js';
-import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import type { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import type { StreamRequest, StreamResponse } from '../../support/protocol-helpers/native-shapes.ts';
+import type { Stream } from '../../support/protocol-helpers/native-streams.ts';
+import { pass, startNativeServer, until, type NativeServer } from './native-server.ts';
 
 const Type = { receive: 1, ack: 2, reject: 3, visibility: 4, resend: 5, modified: 6 } as const;
 

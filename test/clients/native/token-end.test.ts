@@ -4,12 +4,12 @@ import { SignJWT } from 'jose';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import * as v from 'valibot';
-import { ManualClock } from '../../../src/base/clock.js';
-import { authenticationSettings } from '../../../src/ops/config/security.js';
-import { TokenVerifier } from '../../../src/ops/security/token-verifier.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { pass, startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { authenticationSettings } from '../../../src/ops/config/security.ts';
+import { TokenVerifier } from '../../../src/ops/security/token-verifier.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { pass, startNativeServer, until, type NativeServer } from './native-server.ts';
 
 const SECRET = 'a secret that is long enough for this algorithm: 0123456789';
 const REFUSED = 'Error 421: authentication verification failed, ';

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
-import { startNativeServer, until, type NativeServer } from './native-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.ts';
+import { startNativeServer, until, type NativeServer } from './native-server.ts';
 
 let server: NativeServer;
 beforeEach(async () => {

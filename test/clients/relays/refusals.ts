@@ -1,13 +1,13 @@
 /* Every way in which the broker refuses or holds back a relay's copy. */
 import { expect, vi } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { LocalBroker } from '../../../src/core/local-broker.js';
-import type { MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { RefusalCause } from '../../../src/transport/publishes/refusal-causes.js';
-import type { AmqpClient } from '../../support/uniform-clients/amqp.js';
-import type { Relay } from './relays.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { LocalBroker } from '../../../src/core/local-broker.ts';
+import type { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { RefusalCause } from '../../../src/transport/publishes/refusal-causes.ts';
+import type { AmqpClient } from '../../support/uniform-clients/amqp.ts';
+import type { Relay } from './relays.ts';
 
 /** A broker on which every relay holds its originals, and has not yet sent their copies. */
 export interface Stage {

@@ -3,13 +3,13 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Message as AmqpMessage } from 'amqplib';
 import { generate } from 'mqtt-packet';
 import type { EventContext } from 'rhea';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { encode, Peer } from '../../support/uniform-clients/amqp10-peer.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
-import { Inbox, Lifetime } from '../../support/uniform-clients/parts.js';
-import { openStomp, WEBSOCKET_LISTENER } from '../../support/uniform-clients/stomp-session.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { encode, Peer } from '../../support/uniform-clients/amqp10-peer.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
+import { Inbox, Lifetime } from '../../support/uniform-clients/parts.ts';
+import { openStomp, WEBSOCKET_LISTENER } from '../../support/uniform-clients/stomp-session.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
 
 /** The relay reads `source`. It sends to the queue `target`, or to the exchange of that name. MQTT uses topics of these names. */
 export interface Route {

@@ -1,6 +1,6 @@
 import { connect, type Channel, type ChannelModel } from 'amqplib';
 import { afterAll, describe, expect, it } from 'vitest';
-import { useSecuredServer } from './secured-server.js';
+import { useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 

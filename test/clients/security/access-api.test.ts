@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { POLICY, useSecuredServer } from './secured-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { POLICY, useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 

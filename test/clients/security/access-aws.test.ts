@@ -16,8 +16,8 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { denied, useSecuredServer } from './secured-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { denied, useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 

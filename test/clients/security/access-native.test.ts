@@ -1,7 +1,7 @@
 import { afterAll, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { denied, useSecuredServer } from './secured-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { denied, useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 

@@ -1,7 +1,7 @@
 import { credentials } from '@grpc/grpc-js';
 import { v1 } from '@google-cloud/pubsub';
 import { afterAll, describe, expect, it } from 'vitest';
-import { denied, POLICY, useSecuredServer } from './secured-server.js';
+import { denied, POLICY, useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 

@@ -1,7 +1,7 @@
-import type { RunningBroker } from '../../../src/app/index.js';
-import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.js';
-import { Denied, right, type Right } from './policy-cases.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
+import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { Denied, right, type Right } from './policy-cases.ts';
 
 export const queue = (name: string, access: Right['access']): Right =>
   right('Queues', access, `amqp.default.${name}`);

@@ -1,7 +1,7 @@
 import { XMLParser } from 'fast-xml-parser';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { urlOf } from '../../support/broker/server.js';
-import { Denied, right, type Right } from './policy-cases.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { Denied, right, type Right } from './policy-cases.ts';
 
 export type Fields = Readonly<Record<string, unknown>>;
 

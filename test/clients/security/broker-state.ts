@@ -1,5 +1,5 @@
-import type { RunningBroker } from '../../../src/app/index.js';
-import type { QueueStats } from '../../../src/core/queue-stats-types.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import type { QueueStats } from '../../../src/core/queue-stats-types.ts';
 
 /** Everything a refused call might have touched: what is stored, who reads it, and how often the registry was written. */
 export interface StateWatch {

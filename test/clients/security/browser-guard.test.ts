@@ -1,10 +1,10 @@
 import { request, type IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { Hook } from '../aws/sns-rig.js';
-import { callSns, callSqs, topicArn } from './aws-calls.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { Hook } from '../aws/sns-rig.ts';
+import { callSns, callSqs, topicArn } from './aws-calls.ts';
 
 const LISTED = 'https://app.example';
 const FOREIGN = 'https://foreign.example';

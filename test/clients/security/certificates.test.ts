@@ -10,12 +10,12 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { certificateExpiries } from '../../support/deploy-files/monitoring.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
+import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { certificateExpiries } from '../../support/deploy-files/monitoring.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
 
 const DAY_MS = 86_400_000;
 const release = builtRelease(RELEASE_BEFORE_FINALIZE);

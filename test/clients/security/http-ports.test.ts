@@ -1,10 +1,10 @@
 // What every declared HTTP listener refuses: the web pages of other sites, and the broker's own requests.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { startPolymq, type RunningBroker } from '../../../src/app/start.js';
-import { WEB_SOCKET_PATHS, webSocketHandshake } from '../../fuzz/openings.js';
-import { DECLARED_LISTENERS, dial, everyListener } from '../../support/broker/every-listener.js';
-import { clientsAt, startReceiver } from '../eventbridge/rig.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
+import { WEB_SOCKET_PATHS, webSocketHandshake } from '../../fuzz/openings.ts';
+import { DECLARED_LISTENERS, dial, everyListener } from '../../support/broker/every-listener.ts';
+import { clientsAt, startReceiver } from '../eventbridge/rig.ts';
 
 const PAGE = 'https://shop.example';
 /** As a page calls a broker on its visitor's network, here through a proxy. */

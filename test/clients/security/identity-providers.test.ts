@@ -2,12 +2,12 @@ import { connect } from 'amqplib';
 import { SignJWT } from 'jose';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { runCli } from '../../support/broker/cli.js';
-import { mockProvider, type MockOptions } from '../../support/broker/mock-provider.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { logInWithPlain, scramCredential } from '../../support/protocol-helpers/kafka-logins.js';
-import { wireOf } from '../kafka/kafka-server.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { mockProvider, type MockOptions } from '../../support/broker/mock-provider.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { logInWithPlain, scramCredential } from '../../support/protocol-helpers/kafka-logins.ts';
+import { wireOf } from '../kafka/kafka-server.ts';
 
 const ADMIN = 'admin~admin-secret';
 const KEY = 'k'.repeat(64);

@@ -1,7 +1,7 @@
 import { Socket } from 'node:net';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { attempt, ENTRANCES } from './entrances.js';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { attempt, ENTRANCES } from './entrances.ts';
 
 const FILE = { users: ['ops', 'guest'].map((name) => ({ name, password: name, tags: 'administrator' })) };
 const SECURED = { enable: true, users: [{ name: 'root', password: 'root-secret', admin: true }] };

@@ -1,7 +1,7 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
 
 const ALL = { vhost: '/', configure: '.*', write: '.*', read: '.*' };
 const login = (name: string) => ({ name, password: `${name}-secret` });

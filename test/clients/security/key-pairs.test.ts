@@ -4,17 +4,17 @@ import { writeFileSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import { generate } from 'selfsigned';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { natsFiles, requireNatsFiles } from '../../../src/app/cluster/nats-files.js';
-import { checkHealth } from '../../../src/app/health-check.js';
-import { configFrom } from '../../../src/app/read-config.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { connectRemote } from '../../../src/connectors/amqp/shovels/remote-connection.js';
-import { TlsSettings } from '../../../src/ops/security/tls-settings.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { writePems } from '../../support/harness/certificates.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { natsFiles, requireNatsFiles } from '../../../src/app/cluster/nats-files.ts';
+import { checkHealth } from '../../../src/app/health-check.ts';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { connectRemote } from '../../../src/connectors/amqp/shovels/remote-connection.ts';
+import { TlsSettings } from '../../../src/ops/security/tls-settings.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { writePems } from '../../support/harness/certificates.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 type Pair = Readonly<Record<'cert' | 'key', string>>;
 

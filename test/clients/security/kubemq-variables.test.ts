@@ -1,8 +1,8 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
-import { startPolymq } from '../../../src/app/index.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
+import { startPolymq } from '../../../src/app/index.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
 
 it("guards SQS with the keys and the policy that KubeMQ's operator writes", async () => {
   const key = { accessKeyId: 'shop', secretAccessKey: 'a-long-test-secret' };

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import type { StreamEnd, Subscription } from '../../support/protocol-helpers/native-streams.js';
-import { urlOf } from '../../support/broker/server.js';
-import { Denied, right, type Kind, type Right } from './policy-cases.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import type { StreamEnd, Subscription } from '../../support/protocol-helpers/native-streams.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { Denied, right, type Kind, type Right } from './policy-cases.ts';
 
 const TEXT = 'Error 412: access denied to resource';
 /** The refusal as the status of a call, and as what an answer says. */

@@ -1,5 +1,5 @@
-import type { PolicyCase, RuledServer } from './policy-cases.js';
-import { as, live, log, queue } from './native-calls.js';
+import type { PolicyCase, RuledServer } from './policy-cases.ts';
+import { as, live, log, queue } from './native-calls.ts';
 
 /** Operations with one request and one answer; requests as the contract has them, with `body` for the bytes of a body. */
 export function nativeRows(

@@ -1,10 +1,10 @@
 import { connect } from 'amqplib';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { AUDIENCE, newSigningKey, startProvider } from '../../support/broker/identity-provider.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { AUDIENCE, newSigningKey, startProvider } from '../../support/broker/identity-provider.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 async function start(settings: ConfigOverrides['authentication']) {
   const clock = new ManualClock(Date.now());

@@ -3,16 +3,16 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { SignJWT } from 'jose';
 import { describe, expect, it } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { TOKEN_CHARS_MAX } from '../../../src/transport/net/credentials.js';
-import { loginOf } from '../../connector-rules/support/logins.js';
-import { runCli } from '../../support/broker/cli.js';
-import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.js';
-import { AUDIENCE, startProvider } from '../../support/broker/identity-provider.js';
-import { mockProvider } from '../../support/broker/mock-provider.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { attempt, ENTRANCES, type Person } from './entrances.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { TOKEN_CHARS_MAX } from '../../../src/transport/net/credentials.ts';
+import { loginOf } from '../../connector-rules/support/logins.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { folderWith, startDev, type DevBroker } from '../../support/broker/dev.ts';
+import { AUDIENCE, startProvider } from '../../support/broker/identity-provider.ts';
+import { mockProvider } from '../../support/broker/mock-provider.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { attempt, ENTRANCES, type Person } from './entrances.ts';
 
 const withSecret = (name: string, secret: string, token = `${name}~${secret}`): Person => ({
   name,

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { exchange, queue } from './amqp-calls.js';
-import { right, useRuledServer } from './policy-cases.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { exchange, queue } from './amqp-calls.ts';
+import { right, useRuledServer } from './policy-cases.ts';
 
 const server = useRuledServer();
 

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { OPERATIONS } from '../../../src/connectors/amqp/channel/operations/index.js';
-import { METHODS } from '../../../src/connectors/amqp/wire/methods.js';
-import { AmqpCalls } from './amqp-calls.js';
-import { useRuledServer } from './policy-cases.js';
+import { OPERATIONS } from '../../../src/connectors/amqp/channel/operations/index.ts';
+import { METHODS } from '../../../src/connectors/amqp/wire/methods.ts';
+import { AmqpCalls } from './amqp-calls.ts';
+import { useRuledServer } from './policy-cases.ts';
 
 const server = useRuledServer();
 const amqp = new AmqpCalls();

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { as, log, queue } from './native-calls.js';
-import { Denied, useRuledServer } from './policy-cases.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { as, log, queue } from './native-calls.ts';
+import { Denied, useRuledServer } from './policy-cases.ts';
 
 const server = useRuledServer();
 

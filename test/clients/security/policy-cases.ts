@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
-import { watchState, type StateWatch } from './broker-state.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { watchState, type StateWatch } from './broker-state.ts';
 
 export type Kind = 'Queues' | 'EventsStore' | 'Events' | 'Commands' | 'Queries';
 

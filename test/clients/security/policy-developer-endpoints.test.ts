@@ -3,8 +3,8 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
 
 const folder = temporaryFolder();
 const filePath = join(folder.path, 'policy.json');

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { autoCreate, wireOf } from '../kafka/kafka-server.js';
-import { right, useRuledServer, type Right } from './policy-cases.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { autoCreate, wireOf } from '../kafka/kafka-server.ts';
+import { right, useRuledServer, type Right } from './policy-cases.ts';
 
 const server = useRuledServer();
 const group = (access: Right['access'], id = 'g'): Right =>

@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MANAGEMENT_CHANNEL } from '../../../src/connectors/native/channels/manage-channels.js';
-import { DownstreamType, StreamRequestType } from '../../../src/connectors/native/wire/messages.js';
-import type { DownstreamStream, Stream } from '../../support/protocol-helpers/native-streams.js';
-import type { StreamRequest, StreamResponse } from '../../support/protocol-helpers/native-shapes.js';
+import { MANAGEMENT_CHANNEL } from '../../../src/connectors/native/channels/manage-channels.ts';
+import { DownstreamType, StreamRequestType } from '../../../src/connectors/native/wire/messages.ts';
+import type { DownstreamStream, Stream } from '../../support/protocol-helpers/native-streams.ts';
+import type { StreamRequest, StreamResponse } from '../../support/protocol-helpers/native-shapes.ts';
 import {
   as,
   BY_STATUS,
@@ -15,7 +15,7 @@ import {
   log,
   queue,
   readers,
-} from './native-calls.js';
+} from './native-calls.ts';
 import {
   Denied,
   testCases,
@@ -23,8 +23,8 @@ import {
   useRuledServer,
   type PolicyCase,
   type Right,
-} from './policy-cases.js';
-import { nativeRows } from './native-rows.js';
+} from './policy-cases.ts';
+import { nativeRows } from './native-rows.ts';
 
 const server = useRuledServer();
 let calls: GrpcCalls;

@@ -1,7 +1,7 @@
 import type { JsonObject } from '@bufbuild/protobuf';
 import { afterAll, describe, expect, it } from 'vitest';
-import { useRuledServer, type Right } from './policy-cases.js';
-import * as calls from './pubsub-calls.js';
+import { useRuledServer, type Right } from './policy-cases.ts';
+import * as calls from './pubsub-calls.ts';
 import {
   PubsubWorld,
   schema,
@@ -12,7 +12,7 @@ import {
   subscriptionName,
   topic,
   topicName,
-} from './pubsub-world.js';
+} from './pubsub-world.ts';
 
 const server = useRuledServer();
 afterAll(() => calls.closeChannel());

@@ -1,8 +1,8 @@
 import { afterAll, describe, expect, it } from 'vitest';
 import type { WebSocket } from 'ws';
-import { CONFIRMED_EVENTS } from '../../../src/connectors/native/grpc/operation.js';
-import { ROUTES } from '../../../src/connectors/native/rest/routes.js';
-import { StreamRequestType } from '../../../src/connectors/native/wire/messages.js';
+import { CONFIRMED_EVENTS } from '../../../src/connectors/native/grpc/operation.ts';
+import { ROUTES } from '../../../src/connectors/native/rest/routes.ts';
+import { StreamRequestType } from '../../../src/connectors/native/wire/messages.ts';
 import {
   as,
   BY_HTTP,
@@ -14,9 +14,9 @@ import {
   rest,
   socket,
   unsubscribed,
-} from './native-calls.js';
-import { nativeRows } from './native-rows.js';
-import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.js';
+} from './native-calls.ts';
+import { nativeRows } from './native-rows.ts';
+import { testCases, testComplete, useRuledServer, type PolicyCase, type Right } from './policy-cases.ts';
 
 const server = useRuledServer();
 const sockets: WebSocket[] = [];

@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import type { Call } from '../../../src/connectors/aws/shared/calls/operation.js';
-import type { SnsContext } from '../../../src/connectors/aws/sns/context.js';
-import { TopicRegistry } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
-import { requireNeeds } from '../../../src/connectors/kit/access/declarations.js';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
-import { QueueRegistry } from '../../../src/connectors/aws/sqs/queues/queue-registry.js';
-import { PolicyGate } from '../../../src/core/access/gatekeeper.js';
-import { AccessPolicy } from '../../../src/core/access/policy.js';
-import { NO_HOST, ACCESSES } from '../../../src/core/access/resource.js';
-import { Hook } from '../aws/sns-rig.js';
-import { callSns, on, says, topicArn, type Fields } from './aws-calls.js';
-import { useRuledServer } from './policy-cases.js';
+import type { Call } from '../../../src/connectors/aws/shared/calls/operation.ts';
+import type { SnsContext } from '../../../src/connectors/aws/sns/context.ts';
+import { TopicRegistry } from '../../../src/connectors/aws/sns/topics/topic-registry.ts';
+import { requireNeeds } from '../../../src/connectors/kit/access/declarations.ts';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.ts';
+import { QueueRegistry } from '../../../src/connectors/aws/sqs/queues/queue-registry.ts';
+import { PolicyGate } from '../../../src/core/access/gatekeeper.ts';
+import { AccessPolicy } from '../../../src/core/access/policy.ts';
+import { NO_HOST, ACCESSES } from '../../../src/core/access/resource.ts';
+import { Hook } from '../aws/sns-rig.ts';
+import { callSns, on, says, topicArn, type Fields } from './aws-calls.ts';
+import { useRuledServer } from './policy-cases.ts';
 
 const server = useRuledServer();
 const sns = (operation: string, input: Readonly<Record<string, string>>): Promise<Fields> =>

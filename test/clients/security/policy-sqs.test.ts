@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { moveTaskHandle } from '../../../src/connectors/aws/sqs/redrive/move-task-handle.js';
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
-import { callSqs, on, queueArn, says, type Fields } from './aws-calls.js';
-import { useRuledServer } from './policy-cases.js';
+import { moveTaskHandle } from '../../../src/connectors/aws/sqs/redrive/move-task-handle.ts';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.ts';
+import { callSqs, on, queueArn, says, type Fields } from './aws-calls.ts';
+import { useRuledServer } from './policy-cases.ts';
 
 const server = useRuledServer();
 const sqs = (operation: string, input: Fields): Promise<Fields> =>

@@ -9,14 +9,14 @@ import {
 } from '@bufbuild/protobuf';
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js';
 import { expect } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { REST_ROUTES, type RestRoute } from '../../../src/connectors/gcp/rest/routes.js';
-import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
-import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
-import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import { urlOf } from '../../support/broker/server.js';
-import { Denied } from './policy-cases.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { REST_ROUTES, type RestRoute } from '../../../src/connectors/gcp/rest/routes.ts';
+import { IAMPolicy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { Publisher, Subscriber } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { SchemaService } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.ts';
+import { MessageTransformService } from '../../../src/connectors/gcp/wire/gen/polymq/pubsub/v1/message_transforms_pb.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { Denied } from './policy-cases.ts';
 
 const SERVICES: readonly DescService[] = [
   Publisher,

@@ -1,6 +1,6 @@
 import type { JsonObject } from '@bufbuild/protobuf';
-import { right, type RuledServer, type Right } from './policy-cases.js';
-import * as calls from './pubsub-calls.js';
+import { right, type RuledServer, type Right } from './policy-cases.ts';
+import * as calls from './pubsub-calls.ts';
 
 const PROJECT = 'projects/p';
 export const topicName = (id: string): string => `${PROJECT}/topics/${id}-row`;

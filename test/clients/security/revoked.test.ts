@@ -4,10 +4,10 @@ import { credentials } from '@grpc/grpc-js';
 import { connect } from 'amqplib';
 import { WebSocket } from 'ws';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { denied, POLICY, useSecuredServer } from './secured-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { denied, POLICY, useSecuredServer } from './secured-server.ts';
 
 const server = useSecuredServer();
 const name = (text: string): ChannelName => text as ChannelName;

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SignJWT } from 'jose';
 import { afterAll, beforeAll } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 const SECRET = 'a secret that is long enough for every algorithm: 0123456789abcdef';
 

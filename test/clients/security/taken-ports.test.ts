@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { plannedListeners } from '../../../src/app/serving/listeners.js';
-import { startPolymq } from '../../../src/app/start.js';
-import { DECLARED_LISTENERS, everyListener } from '../../support/broker/every-listener.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { plannedListeners } from '../../../src/app/serving/listeners.ts';
+import { startPolymq } from '../../../src/app/start.ts';
+import { DECLARED_LISTENERS, everyListener } from '../../support/broker/every-listener.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 const HAS_IPV6 = Object.values(networkInterfaces()).some((list) =>
   list?.some(({ address }) => address === '::1'),

@@ -4,11 +4,11 @@ import { connect } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
-import { AMQP_LIMITS } from '../../../src/connectors/amqp/config.js';
-import { resourceKey } from '../../../src/connectors/amqp/topology/records.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
+import { AMQP_LIMITS } from '../../../src/connectors/amqp/config.ts';
+import { resourceKey } from '../../../src/connectors/amqp/topology/records.ts';
 
 const SOON = { timeout: 30_000 };
 const SHARED = ['amqp.default.amq.gen-*', 'amqp.default.spring.gen-*', 'amqp.default.news'];

@@ -12,11 +12,11 @@ import { connect, credentials as amqpCredentials } from 'amqplib';
 import { Agent } from 'node:https';
 import { connectAsync } from 'mqtt';
 import { createWebSocketStream, WebSocket } from 'ws';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Certificate } from '../../support/harness/certificates.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Certificate } from '../../support/harness/certificates.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 /** How a client speaks TLS. */
 export interface TlsClient {

@@ -1,8 +1,8 @@
 import { createSecretKey, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { startServer } from '../../support/broker/server.js';
-import { denied, token } from './secured-server.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { denied, token } from './secured-server.ts';
 
 describe('tokens', () => {
   it.each([

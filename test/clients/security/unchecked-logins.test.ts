@@ -3,14 +3,14 @@ import { Kafka, logLevel, type KafkaJSError, type SASLOptions } from 'kafkajs';
 import mqtt from 'mqtt';
 import rhea from 'rhea';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { Directory } from '../../../src/ops/security/users/directory.js';
-import { startDev } from '../../support/broker/dev.js';
-import { mockProvider } from '../../support/broker/mock-provider.js';
-import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { answerTo, ENTRANCES } from './entrances.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { Directory } from '../../../src/ops/security/users/directory.ts';
+import { startDev } from '../../support/broker/dev.ts';
+import { mockProvider } from '../../support/broker/mock-provider.ts';
+import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { answerTo, ENTRANCES } from './entrances.ts';
 
 const ANN = { name: 'ann', password: 'ann-secret', signingKey: 'ann-secret', token: 'ann~ann-secret' };
 const RETRYABLE =

@@ -3,9 +3,9 @@ import { connect } from 'amqplib';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import type { Rights } from '../../../src/ops/config/users.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import type { Rights } from '../../../src/ops/config/users.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
 
 const ROOT = { name: 'root', password: 'root-secret' };
 const SOON = { timeout: 30_000 };

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 it('forwards in order when a storage quota gets room between two retries', async () => {
   const clock = new ManualClock();

@@ -2,15 +2,15 @@ import { once } from 'node:events';
 import { ServiceBusClient } from '@azure/service-bus';
 import rhea, { type Connection, type EventContext, type ReceiverOptions } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { stateValue } from '../../../src/transport/amqp10/delivery-state.js';
-import { CODES, composite } from '../../../src/transport/amqp10/types/composite.js';
-import { NULL, of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer } from '../../support/broker/server.js';
-import { attachFields } from '../../support/protocol-helpers/amqp10-wire.js';
-import { ownServer } from './namespace.js';
-import { resultOf, text, WirePeer } from './wire-peer.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { stateValue } from '../../../src/transport/amqp10/delivery-state.ts';
+import { CODES, composite } from '../../../src/transport/amqp10/types/composite.ts';
+import { NULL, of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { attachFields } from '../../support/protocol-helpers/amqp10-wire.ts';
+import { ownServer } from './namespace.ts';
+import { resultOf, text, WirePeer } from './wire-peer.ts';
 
 const USER_AGENT = 'ServiceBusJms-2.0.0/az-sp-sb/5.22.0';
 const KEYS = [

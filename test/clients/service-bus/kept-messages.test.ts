@@ -1,10 +1,10 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { metricsOf, useServer } from '../../support/broker/server.js';
-import { Namespace } from './namespace.js';
-import { text, WirePeer } from './wire-peer.js';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { metricsOf, useServer } from '../../support/broker/server.ts';
+import { Namespace } from './namespace.ts';
+import { text, WirePeer } from './wire-peer.ts';
 
 const warnings: string[] = [];
 const log: Log = { ...silentLog, warn: (message) => void warnings.push(message), child: () => log };

@@ -1,9 +1,9 @@
 import type { ServiceBusMessage, ServiceBusReceivedMessage, ServiceBusReceiver } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { ChosenDeliveries } from '../../../src/core/queue/dispatch/chosen-deliveries.js';
-import { useServer } from '../../support/broker/server.js';
-import { HAS_TEST_API, Namespace } from './namespace.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { ChosenDeliveries } from '../../../src/core/queue/dispatch/chosen-deliveries.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { HAS_TEST_API, Namespace } from './namespace.ts';
 
 const server = useServer({
   connectors: ['service-bus'],

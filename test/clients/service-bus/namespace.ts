@@ -1,8 +1,8 @@
 import { ServiceBusClient, type ServiceBusClientOptions } from '@azure/service-bus';
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
-import { clusterUrl } from '../../support/cluster/test-cluster.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
+import { clusterUrl } from '../../support/cluster/test-cluster.ts';
 
 /** A cluster has no test API, so the tests that move the clock or inject faults run only on a single node. */
 export const HAS_TEST_API = clusterUrl === undefined;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { Namespace, ownServer } from './namespace.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { Namespace, ownServer } from './namespace.ts';
 
 it('lets a subscriber resume after its connection was closed as silent', async () => {
   const clock = new ManualClock();

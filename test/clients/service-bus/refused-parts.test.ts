@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { ACCEPTED, stateValue } from '../../../src/transport/amqp10/delivery-state.js';
-import { NULL, of } from '../../../src/transport/amqp10/types/value.js';
-import { useServer } from '../../support/broker/server.js';
-import { Namespace, ownServer } from './namespace.js';
-import { resultOf, text, WirePeer } from './wire-peer.js';
-import { completion } from './wire-steps.js';
+import { ACCEPTED, stateValue } from '../../../src/transport/amqp10/delivery-state.ts';
+import { NULL, of } from '../../../src/transport/amqp10/types/value.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { Namespace, ownServer } from './namespace.ts';
+import { resultOf, text, WirePeer } from './wire-peer.ts';
+import { completion } from './wire-steps.ts';
 
 const server = useServer({
   connectors: ['service-bus', 'amqp', 'native'],

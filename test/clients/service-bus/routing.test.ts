@@ -6,8 +6,8 @@ import {
 } from '@aws-sdk/client-sqs';
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { HAS_TEST_API, Namespace } from './namespace.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { HAS_TEST_API, Namespace } from './namespace.ts';
 
 const server = useServer({
   connectors: ['service-bus', 'aws', 'gcp'],

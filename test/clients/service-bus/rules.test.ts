@@ -3,10 +3,10 @@ import { connect } from 'node:net';
 import type { ServiceBusClient, ServiceBusReceivedMessage } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { ManualClock } from '../../../src/base/clock.js';
-import { FIRST_TOKEN_MS_MAX } from '../../../src/connectors/service-bus/http/open-session.js';
-import { startServer, useServer } from '../../support/broker/server.js';
-import { Namespace } from './namespace.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { FIRST_TOKEN_MS_MAX } from '../../../src/connectors/service-bus/http/open-session.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
+import { Namespace } from './namespace.ts';
 
 const namespace = new Namespace(useServer({ connectors: ['service-bus'] }));
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { HAS_TEST_API, Namespace } from './namespace.js';
+import { useServer } from '../../support/broker/server.ts';
+import { HAS_TEST_API, Namespace } from './namespace.ts';
 
 const namespace = new Namespace(
   useServer({ connectors: ['service-bus'], config: { testApi: { enable: HAS_TEST_API } } }),

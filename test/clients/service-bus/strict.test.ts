@@ -1,13 +1,13 @@
 import { ServiceBusAdministrationClient, type CreateQueueOptions } from '@azure/service-bus';
 import { describe, expect, it } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { startServer } from '../../support/broker/server.js';
-import { startStrictServer } from '../../support/broker/strict.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { Namespace } from './namespace.js';
-import { resultOf, text, WirePeer } from './wire-peer.js';
-import { BATCH, batchOf } from './wire-steps.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { startStrictServer } from '../../support/broker/strict.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { Namespace } from './namespace.ts';
+import { resultOf, text, WirePeer } from './wire-peer.ts';
+import { BATCH, batchOf } from './wire-steps.ts';
 
 type Declared = NonNullable<NonNullable<ConfigOverrides['connectors']>['serviceBus']>;
 

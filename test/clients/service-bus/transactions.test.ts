@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { ACCEPTED } from '../../../src/transport/amqp10/delivery-state.js';
-import { as, NULL, of } from '../../../src/transport/amqp10/types/value.js';
-import { useServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { HAS_TEST_API, Namespace, ownServer } from './namespace.js';
-import { resultOf, text, WirePeer } from './wire-peer.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { ACCEPTED } from '../../../src/transport/amqp10/delivery-state.ts';
+import { as, NULL, of } from '../../../src/transport/amqp10/types/value.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { HAS_TEST_API, Namespace, ownServer } from './namespace.ts';
+import { resultOf, text, WirePeer } from './wire-peer.ts';
 import {
   BATCH,
   batchOf,
@@ -16,7 +16,7 @@ import {
   numbers,
   queueWith,
   session,
-} from './wire-steps.js';
+} from './wire-steps.ts';
 
 const namespace = new Namespace(
   useServer({

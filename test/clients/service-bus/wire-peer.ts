@@ -3,16 +3,16 @@ import {
   stateValue,
   type DeliveryState,
   type Outcome,
-} from '../../../src/transport/amqp10/delivery-state.js';
-import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
+} from '../../../src/transport/amqp10/delivery-state.ts';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.ts';
 import {
   readBody,
   readFields,
   readHeader,
   readProperties,
-} from '../../../src/transport/amqp10/message/read.js';
-import { splitMessage } from '../../../src/transport/amqp10/message/sections.js';
-import { CODES, composite } from '../../../src/transport/amqp10/types/composite.js';
+} from '../../../src/transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../src/transport/amqp10/message/sections.ts';
+import { CODES, composite } from '../../../src/transport/amqp10/types/composite.ts';
 import {
   as,
   NULL,
@@ -21,13 +21,13 @@ import {
   uuidText,
   type FieldsInput,
   type Value,
-} from '../../../src/transport/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.ts';
 import {
   attachFields,
   WireClient,
   type WireAttach,
   type WireOptions,
-} from '../../support/protocol-helpers/amqp10-wire.js';
+} from '../../support/protocol-helpers/amqp10-wire.ts';
 
 export const text = (body: string, parts: MessageParts = {}): Buffer =>
   encodeMessage({ ...parts, body: { kind: 'value', value: of.string(body) } });

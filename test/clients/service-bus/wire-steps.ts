@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { encodeMessage } from '../../../src/transport/amqp10/message/build.js';
-import { of, type Value } from '../../../src/transport/amqp10/types/value.js';
-import type { Namespace } from './namespace.js';
-import { resultOf, text, WirePeer } from './wire-peer.js';
+import { encodeMessage } from '../../../src/transport/amqp10/message/build.ts';
+import { of, type Value } from '../../../src/transport/amqp10/types/value.ts';
+import type { Namespace } from './namespace.ts';
+import { resultOf, text, WirePeer } from './wire-peer.ts';
 
 export const SESSION_FILTER = 'com.microsoft:session-filter';
 export const LOCK_LOST = 'com.microsoft:message-lock-lost';

@@ -2,20 +2,20 @@ import { createHmac } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { ACCEPTED, RELEASED, stateValue } from '../../../src/transport/amqp10/delivery-state.js';
-import { CODES, Composite, composite } from '../../../src/transport/amqp10/types/composite.js';
-import { encodeValue } from '../../../src/transport/amqp10/types/encoder.js';
-import { as, NULL, of, type Value } from '../../../src/transport/amqp10/types/value.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { PARKED } from '../../../src/core/commit-types.js';
-import { BrokerError, shuttingDown } from '../../../src/core/errors.js';
-import { LocalBroker } from '../../../src/core/local-broker.js';
-import { startServer, useServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { HAS_TEST_API, Namespace, ownServer } from './namespace.js';
-import { decode, resultOf, text, WirePeer } from './wire-peer.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { ACCEPTED, RELEASED, stateValue } from '../../../src/transport/amqp10/delivery-state.ts';
+import { CODES, Composite, composite } from '../../../src/transport/amqp10/types/composite.ts';
+import { encodeValue } from '../../../src/transport/amqp10/types/encoder.ts';
+import { as, NULL, of, type Value } from '../../../src/transport/amqp10/types/value.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { PARKED } from '../../../src/core/commit-types.ts';
+import { BrokerError, shuttingDown } from '../../../src/core/errors.ts';
+import { LocalBroker } from '../../../src/core/local-broker.ts';
+import { startServer, useServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { HAS_TEST_API, Namespace, ownServer } from './namespace.ts';
+import { decode, resultOf, text, WirePeer } from './wire-peer.ts';
 import {
   BATCH,
   batchOf,
@@ -26,7 +26,7 @@ import {
   queueWith,
   session,
   SESSION_FILTER,
-} from './wire-steps.js';
+} from './wire-steps.ts';
 
 const declared = { queues: [{ name: 'q' }] };
 const server = useServer({

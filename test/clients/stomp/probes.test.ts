@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../support/broker/server.js';
-import { PROBES } from './probes.js';
-import { DIFFERENCES, withoutFalseReceipts } from './rabbitmq-differences.js';
-import { runProbe, type Answers } from './run-probe.js';
+import { useServer } from '../../support/broker/server.ts';
+import { PROBES } from './probes.ts';
+import { DIFFERENCES, withoutFalseReceipts } from './rabbitmq-differences.ts';
+import { runProbe, type Answers } from './run-probe.ts';
 
 const RECORDED = JSON.parse(
   readFileSync(new URL('rabbitmq-4.2-answers.json', import.meta.url), 'utf8'),

@@ -1,4 +1,4 @@
-import { frame } from '../../support/protocol-helpers/raw-stomp.js';
+import { frame } from '../../support/protocol-helpers/raw-stomp.ts';
 
 /**
  * One write on one of a probe's connections. In its text, `$q` stands for a name that only this probe uses, and `$1` for the

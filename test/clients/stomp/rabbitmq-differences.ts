@@ -1,4 +1,4 @@
-import type { Answers } from './run-probe.js';
+import type { Answers } from './run-probe.ts';
 
 interface Difference {
   readonly reason: string;

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { freePort } from '../../support/harness/free-port.js';
-import { startRabbitMq } from '../amqp/rabbitmq.js';
-import { PROBES } from './probes.js';
-import { runProbe, type Answers } from './run-probe.js';
+import { freePort } from '../../support/harness/free-port.ts';
+import { startRabbitMq } from '../amqp/rabbitmq.ts';
+import { PROBES } from './probes.ts';
+import { runProbe, type Answers } from './run-probe.ts';
 
 /** `npm run record -- stomp --rabbitmq PREFIX` runs all probes against that RabbitMQ's STOMP plug-in and saves its answers. */
 const { values } = parseArgs({ options: { rabbitmq: { type: 'string' } } });

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import { frame, RawStomp, type RawFrame } from '../../support/protocol-helpers/raw-stomp.js';
-import { PROBES } from './probes.js';
+import { frame, RawStomp, type RawFrame } from '../../support/protocol-helpers/raw-stomp.ts';
+import { PROBES } from './probes.ts';
 
 /** For each step, and for the DISCONNECT of each connection that follows them, the frames that arrived, sorted. */
 export type Answers = readonly (readonly string[])[];

@@ -5,14 +5,14 @@ import { connect } from 'amqplib';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { STOMP_LIMITS } from '../../../src/connectors/amqp/stomp/config.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { CLOSED, frame, RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { STOMP_LIMITS } from '../../../src/connectors/amqp/stomp/config.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { CLOSED, frame, RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 const server = useServer({
   connectors: ['amqp'],

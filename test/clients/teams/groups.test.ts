@@ -1,10 +1,10 @@
 import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import { startServer } from '../../support/broker/server.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { AUTHENTICATION, SOON, User, type Running } from './teams.js';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { AUTHENTICATION, SOON, User, type Running } from './teams.ts';
 
 const folder = temporaryFolder();
 let running: Running;

@@ -8,10 +8,10 @@ import {
 } from 'kafkajs';
 import { connect } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { DeclaredUser } from '../../../src/ops/config/users.js';
-import { startServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { AUTHENTICATION, SOON, User, type Running } from './teams.js';
+import type { DeclaredUser } from '../../../src/ops/config/users.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { AUTHENTICATION, SOON, User, type Running } from './teams.ts';
 
 const FIRST = { name: 'ann', password: 'first-secret', admin: true };
 const SECOND = { ...FIRST, password: 'second-secret' };

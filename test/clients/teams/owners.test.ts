@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { startServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { confirm, Hook } from '../aws/sns-rig.js';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { confirm, Hook } from '../aws/sns-rig.ts';
 import {
   arnOf,
   AUTHENTICATION,
@@ -13,7 +13,7 @@ import {
   startHook,
   User,
   type Running,
-} from './teams.js';
+} from './teams.ts';
 
 const folder = temporaryFolder();
 let running: Running;

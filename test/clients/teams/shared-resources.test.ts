@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { clusterUrl } from '../../support/cluster/test-cluster.js';
-import { confirm, Hook } from '../aws/sns-rig.js';
-import { arnOf, AUTHENTICATION, SCHEDULE, scheduleTarget, SOON, startHook, User } from './teams.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { clusterUrl } from '../../support/cluster/test-cluster.ts';
+import { confirm, Hook } from '../aws/sns-rig.ts';
+import { arnOf, AUTHENTICATION, SCHEDULE, scheduleTarget, SOON, startHook, User } from './teams.ts';
 
 const FILTER = { AttributeName: 'FilterPolicy', AttributeValue: '{"a":["b"]}' };
 const QUEUE = arnOf('sqs', 'billing');

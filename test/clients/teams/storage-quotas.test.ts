@@ -2,12 +2,12 @@ import { CreateScheduleCommand, SchedulerClient } from '@aws-sdk/client-schedule
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../connector-rules/support/storage-quotas.js';
-import { arnOf, openAws } from '../../support/uniform-clients/aws.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../connector-rules/support/storage-quotas.ts';
+import { arnOf, openAws } from '../../support/uniform-clients/aws.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 const FULL = LARGE + LARGE;
 const storage = [

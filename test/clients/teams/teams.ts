@@ -3,10 +3,10 @@ import { Scheduler } from '@aws-sdk/client-scheduler';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect, onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import type { Rights } from '../../../src/ops/config/users.js';
-import { urlOf, type startServer } from '../../support/broker/server.js';
-import { Hook } from '../aws/sns-rig.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import type { Rights } from '../../../src/ops/config/users.ts';
+import { urlOf, type startServer } from '../../support/broker/server.ts';
+import { Hook } from '../aws/sns-rig.ts';
 
 export type Running = Awaited<ReturnType<typeof startServer>>;
 

@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { startKit } from './rig.js';
+import { startKit } from './rig.ts';
 
 const ID = 1234567890123456789n;
 /** Waits read a body in another way above each of these: by a sample, with rounded integers, and without rewriting it. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { DAY, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.js';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { DAY, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 const Q = 'amqp.default.q';

@@ -1,9 +1,9 @@
 import type { Message } from '@google-cloud/pubsub';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { TEST_API_LIMITS } from '../../../src/ops/test-api/requests.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { DAY, MINUTE, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.js';
+import { TEST_API_LIMITS } from '../../../src/ops/test-api/requests.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { DAY, MINUTE, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.ts';
 
 const eventually = (check: () => void) => vi.waitFor(check, { timeout: PATIENT.timeoutMs, interval: 5 });
 const data = Buffer.from('x');

@@ -1,9 +1,9 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { fetchFrom } from '../kafka/kafka-server.js';
-import { ORDERS, startKafkaKit } from '../kafka/kit-rig.js';
-import { DAY, PATIENT, startKit } from './rig.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { fetchFrom } from '../kafka/kafka-server.ts';
+import { ORDERS, startKafkaKit } from '../kafka/kit-rig.ts';
+import { DAY, PATIENT, startKit } from './rig.ts';
 
 const CHOSEN = { strict: { points: ['reset-under-client', 'reset-with-held-messages'] } };
 const JOBS = 'amqp.default.jobs';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DAY, PATIENT, startKit } from './rig.js';
+import { DAY, PATIENT, startKit } from './rig.ts';
 
 const DELAYS = 'amqp.default.exchanges:delays';
 const channel = 'amqp.default.later';

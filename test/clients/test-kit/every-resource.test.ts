@@ -1,12 +1,12 @@
 /* Every kind of resource with every event, fault, operation and wait. Each works for a real client, or is refused and does not happen. */
 import { readFileSync } from 'node:fs';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Waits } from '../../../src/ops/test-api/waits.js';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { FAILURE_KINDS } from '../../../src/core/ports/faults.js';
-import { MESSAGE_EVENT_KINDS } from '../../../src/core/ports/observer.js';
-import type { Consumer, Delivery, QueueOptions } from '../../support/uniform-clients/client.js';
-import { scaled } from '../../support/harness/switches.js';
+import { Waits } from '../../../src/ops/test-api/waits.ts';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { FAILURE_KINDS } from '../../../src/core/ports/faults.ts';
+import { MESSAGE_EVENT_KINDS } from '../../../src/core/ports/observer.ts';
+import type { Consumer, Delivery, QueueOptions } from '../../support/uniform-clients/client.ts';
+import { scaled } from '../../support/harness/switches.ts';
 import {
   acceptedChecks,
   acceptedEvents,
@@ -16,9 +16,9 @@ import {
   TABLE,
   tableRows,
   type FaultCase,
-} from './resources/accepted.js';
-import { callApi, openSample, SAMPLES, type OpenSample, type Sample } from './resources/samples.js';
-import { DAY, MINUTE, PATIENT, startEndpoint } from './rig.js';
+} from './resources/accepted.ts';
+import { callApi, openSample, SAMPLES, type OpenSample, type Sample } from './resources/samples.ts';
+import { DAY, MINUTE, PATIENT, startEndpoint } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 const POLL = { timeout: 60_000, interval: 5 };

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { topicName } from '../gcp/clients.js';
-import { PATIENT, startKit, topicArn } from './rig.js';
+import { topicName } from '../gcp/clients.ts';
+import { PATIENT, startKit, topicArn } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 

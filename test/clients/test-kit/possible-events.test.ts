@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { MESSAGE_EVENT_KINDS } from '../../../src/core/ports/observer.js';
-import { topicName } from '../gcp/clients.js';
-import { startKit } from './rig.js';
+import { MESSAGE_EVENT_KINDS } from '../../../src/core/ports/observer.ts';
+import { topicName } from '../gcp/clients.ts';
+import { startKit } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 const ALL = MESSAGE_EVENT_KINDS.join(' ');

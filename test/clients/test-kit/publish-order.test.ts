@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { expect, it, onTestFinished } from 'vitest';
-import { startKit } from './rig.js';
+import { startKit } from './rig.ts';
 
 const field = (number: number, value: string | Buffer): Buffer =>
   Buffer.concat([Buffer.of((number << 3) | 2, value.length), Buffer.from(value)]);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { PATIENT, startKit, topicArn } from './rig.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { PATIENT, startKit, topicArn } from './rig.ts';
 
 const aws = { queues: ['orders'], topics: [{ name: 'news', subscriptions: [{ queue: 'orders' }] }] };
 

@@ -2,9 +2,9 @@ import { ServiceBusClient } from '@azure/service-bus';
 import type { ConsumeMessage } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RESET_PATIENCE_MS } from '../../../src/ops/test-api/reset-parts.js';
-import { startKafkaKit } from '../kafka/kit-rig.js';
-import { PATIENT, startKit, topicArn } from './rig.js';
+import { RESET_PATIENCE_MS } from '../../../src/ops/test-api/reset-parts.ts';
+import { startKafkaKit } from '../kafka/kit-rig.ts';
+import { PATIENT, startKit, topicArn } from './rig.ts';
 
 const CHOSEN = { strict: { points: ['reset-under-client', 'reset-with-held-messages'] } };
 const JOBS = 'amqp.default.jobs';

@@ -2,10 +2,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ConsumeMessage } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { DAY, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { DAY, PATIENT, startEndpoint, startKit, storeOf, topicArn } from './rig.ts';
 
 const eventually = (check: () => void) => vi.waitFor(check, { timeout: PATIENT.timeoutMs, interval: 5 });
 const data = Buffer.from('x');

@@ -1,9 +1,9 @@
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { subscriptionName, topicName } from '../gcp/clients.js';
-import { DAY, MINUTE, startKit, storeOf } from './rig.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { subscriptionName, topicName } from '../gcp/clients.ts';
+import { DAY, MINUTE, startKit, storeOf } from './rig.ts';
 
 const STRICT = { strict: true };
 const KEEP = { keepResources: true };

@@ -4,9 +4,9 @@ import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { onTestFinished } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { connectClients } from '../gcp/clients.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { connectClients } from '../gcp/clients.ts';
 
 export const MINUTE = 60_000;
 export const DAY = 24 * 60 * MINUTE;

@@ -4,9 +4,9 @@ import type { ConsumeMessage } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import rhea from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
-import { DAY, MINUTE, PATIENT, startKit } from './rig.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
+import { DAY, MINUTE, PATIENT, startKit } from './rig.ts';
 
 type Kit = Awaited<ReturnType<typeof startKit>>;
 interface Clients {

@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { connected } from '../kafka/kafka-server.js';
-import { startKit, topicArn } from './rig.js';
+import { connected } from '../kafka/kafka-server.ts';
+import { startKit, topicArn } from './rig.ts';
 
 const strict = { points: ['all'] };
 

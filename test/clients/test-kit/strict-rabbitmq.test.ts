@@ -1,10 +1,10 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import type { StrictHit } from '../../../src/core/strict/strict-mode.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import type { StrictHit } from '../../../src/core/strict/strict-mode.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
 async function start(strict: boolean, amqp: object = {}, points = '') {
   const warnings: string[] = [];

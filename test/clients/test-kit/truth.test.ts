@@ -4,8 +4,8 @@ import { deflateRawSync, deflateSync } from 'node:zlib';
 import { Kafka, logLevel, Partitioners } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { topicName } from '../gcp/clients.js';
-import { MINUTE, PATIENT, startEndpoint, startKit, topicArn } from './rig.js';
+import { topicName } from '../gcp/clients.ts';
+import { MINUTE, PATIENT, startEndpoint, startKit, topicArn } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 

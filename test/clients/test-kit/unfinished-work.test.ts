@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { fetchFrom } from '../kafka/kafka-server.js';
-import { ORDERS, startKafkaKit } from '../kafka/kit-rig.js';
-import { DAY, MINUTE, PATIENT, startKit, topicArn } from './rig.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { fetchFrom } from '../kafka/kafka-server.ts';
+import { ORDERS, startKafkaKit } from '../kafka/kit-rig.ts';
+import { DAY, MINUTE, PATIENT, startKit, topicArn } from './rig.ts';
 
 const CHOSEN = { strict: { points: ['idle-with-unread-log'] } };
 const QUEUE = { connectors: { aws: { queues: ['jobs'] } } };

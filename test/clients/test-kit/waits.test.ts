@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { startPolymq } from '../../../src/app/index.js';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { startHandler } from '../aws/trigger-rig.js';
-import { topicName } from '../gcp/clients.js';
-import { DAY, PATIENT, startKit, topicArn } from './rig.js';
+import { startPolymq } from '../../../src/app/index.ts';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { startHandler } from '../aws/trigger-rig.ts';
+import { topicName } from '../gcp/clients.ts';
+import { DAY, PATIENT, startKit, topicArn } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 const ORDERS = { connectors: { aws: { queues: ['orders'] } } };

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { startKit } from './rig.js';
+import { startKit } from './rig.ts';
 
 const TASK = JSON.stringify({
   body: btoa('[[3], {"order": "A-101"}, {"chain": null}]'),

@@ -1,11 +1,11 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { runCli } from '../../support/broker/cli.js';
-import { useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { right, useRuledServer } from '../security/policy-cases.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { right, useRuledServer } from '../security/policy-cases.ts';
 
 /** A FIFO queue whose first message is in flight and blocks the second. */
 async function blockGroup(sdk: SdkClients, name: string) {

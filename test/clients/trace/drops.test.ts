@@ -2,10 +2,10 @@ import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { Kafka, logLevel } from 'kafkajs';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { DROP_REASONS, type DropReason } from '../../../src/core/drop-reasons.js';
-import { seriesOf } from '../../support/deploy-files/monitoring.js';
-import { connected } from '../kafka/kafka-server.js';
-import { DAY, startEndpoint, startKit, topicArn } from '../test-kit/rig.js';
+import { DROP_REASONS, type DropReason } from '../../../src/core/drop-reasons.ts';
+import { seriesOf } from '../../support/deploy-files/monitoring.ts';
+import { connected } from '../kafka/kafka-server.ts';
+import { DAY, startEndpoint, startKit, topicArn } from '../test-kit/rig.ts';
 
 type Kit = Awaited<ReturnType<typeof startKit>>;
 const BODY = Buffer.from('x');

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import { ServiceBusClient } from '@azure/service-bus';
 import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
-import { PATIENT, startKit } from '../test-kit/rig.js';
+import { PATIENT, startKit } from '../test-kit/rig.ts';
 
 it('names the session that nobody has accepted, but not in a queue without sessions', async () => {
   const queues = [{ name: 'carts', requiresSession: true }, { name: 'plain' }];

@@ -1,6 +1,6 @@
 import { connectAsync } from 'mqtt';
 import { expect, it } from 'vitest';
-import { PATIENT, startKit } from '../test-kit/rig.js';
+import { PATIENT, startKit } from '../test-kit/rig.ts';
 
 async function start(config?: object) {
   const mq = await startKit(config);

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startKit } from '../test-kit/rig.js';
+import { startKit } from '../test-kit/rig.ts';
 
 const NOW = { timeoutMs: 0 };
 

@@ -1,9 +1,9 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { right, useRuledServer } from '../security/policy-cases.js';
-import { PATIENT, startKit, topicArn } from '../test-kit/rig.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { right, useRuledServer } from '../security/policy-cases.ts';
+import { PATIENT, startKit, topicArn } from '../test-kit/rig.ts';
 
 const NOW = { timeoutMs: 0 };
 const ORDERS = { connectors: { aws: { queues: ['orders'], topics: ['signups'] } } };

@@ -1,10 +1,10 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { queueArn } from '../aws/sns-rig.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { queueArn } from '../aws/sns-rig.ts';
 
 const server = useServer({ config: { trace: { enable: true, content: true } } });
 

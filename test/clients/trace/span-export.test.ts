@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { RecordingLog } from '../../support/core/disk-store.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { startServer } from '../../support/broker/server.js';
-import { Hook, queueArn } from '../aws/sns-rig.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { RecordingLog } from '../../support/core/disk-store.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { Hook, queueArn } from '../aws/sns-rig.ts';
 
 const TRACE_ID = '4bf92f3577b34da6a3ce929d0e0e4736';
 const SPAN_ID = '00f067aa0ba902b7';

@@ -1,14 +1,14 @@
 import { Readable } from 'node:stream';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { runCli } from '../../support/broker/cli.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { queueArn } from '../aws/sns-rig.js';
-import { right, useRuledServer } from '../security/policy-cases.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { queueArn } from '../aws/sns-rig.ts';
+import { right, useRuledServer } from '../security/policy-cases.ts';
 
 const SOON = { timeout: 30_000 };
 

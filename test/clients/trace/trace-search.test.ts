@@ -1,14 +1,14 @@
 import { gzipSync } from 'node:zlib';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { queueArn } from '../aws/sns-rig.js';
-import { right, useRuledServer } from '../security/policy-cases.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { queueArn } from '../aws/sns-rig.ts';
+import { right, useRuledServer } from '../security/policy-cases.ts';
 
 async function search(running: RunningBroker, query: string, clientId = 'somebody'): Promise<Json<'Trace'>> {
   const answer = await fetch(`${urlOf(running, 'api')}/api/v1/trace?${query}`, {

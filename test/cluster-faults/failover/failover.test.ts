@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clusterMissing } from '../../support/deployments/cluster.js';
-import { PROTOCOLS } from '../../rights/protocols.js';
-import { SCALE } from '../../support/harness/switches.js';
-import { FailoverCluster, FAULTS, outlastLeases, type Fault } from './faults.js';
-import { COVERAGE } from './operations.js';
-import { runRound } from './round.js';
-import { ENDING_LEASE_MS, LEASE_MS, type Case } from './trial.js';
+import { clusterMissing } from '../../support/deployments/cluster.ts';
+import { PROTOCOLS } from '../../rights/protocols.ts';
+import { SCALE } from '../../support/harness/switches.ts';
+import { FailoverCluster, FAULTS, outlastLeases, type Fault } from './faults.ts';
+import { COVERAGE } from './operations.ts';
+import { runRound } from './round.ts';
+import { ENDING_LEASE_MS, LEASE_MS, type Case } from './trial.ts';
 
 const isWhole = SCALE >= 1;
 const faults = isWhole

@@ -1,8 +1,8 @@
 /* The cluster, and what happens to it while the calls are in flight. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster, type ClusterOptions } from '../../support/deployments/cluster.js';
-import type { BrokerNode } from '../../support/deployments/deployment.js';
-import { ENDING_LEASE_MS } from './trial.js';
+import { Cluster, type ClusterOptions } from '../../support/deployments/cluster.ts';
+import type { BrokerNode } from '../../support/deployments/deployment.ts';
+import { ENDING_LEASE_MS } from './trial.ts';
 
 /** Well above the time for which a program is frozen. */
 const NODE_LEASE_MS = 5_000;

@@ -1,12 +1,12 @@
 /* For each table of operations that the product declares: the cases, and why the other operations have none. */
-import { AMQP_CASES, RABBITMQ_LINK_CASES, STOMP_CASES } from './cases/amqp.js';
-import { EVENTBRIDGE_CASES, SNS_CASES, SQS_CASES } from './cases/aws.js';
-import { SHARE_CASES } from './cases/kafka-share.js';
-import { KAFKA_CASES } from './cases/kafka.js';
-import { KUBEMQ_LINK_CASES, NATIVE_CASES } from './cases/native.js';
-import { PUBSUB_CASES } from './cases/pubsub.js';
-import { SERVICE_BUS_CASES } from './cases/service-bus.js';
-import type { Case } from './trial.js';
+import { AMQP_CASES, RABBITMQ_LINK_CASES, STOMP_CASES } from './cases/amqp.ts';
+import { EVENTBRIDGE_CASES, SNS_CASES, SQS_CASES } from './cases/aws.ts';
+import { SHARE_CASES } from './cases/kafka-share.ts';
+import { KAFKA_CASES } from './cases/kafka.ts';
+import { KUBEMQ_LINK_CASES, NATIVE_CASES } from './cases/native.ts';
+import { PUBSUB_CASES } from './cases/pubsub.ts';
+import { SERVICE_BUS_CASES } from './cases/service-bus.ts';
+import type { Case } from './trial.ts';
 
 interface Coverage {
   readonly cases: readonly Case[];

@@ -1,9 +1,9 @@
 /* Takes cases through one fault, side by side. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Cluster } from '../../support/deployments/cluster.js';
-import type { Fault } from './faults.js';
-import { Trial, type Case } from './trial.js';
+import type { Cluster } from '../../support/deployments/cluster.ts';
+import type { Fault } from './faults.ts';
+import { Trial, type Case } from './trial.ts';
 
 /** How long the calls have to reach the frozen leader, and those that need none to be answered. */
 const FROZEN_MS = { min: 700, max: 2_500 };

@@ -7,10 +7,10 @@ import type {
   Message,
   Protocol,
   QueueOptions,
-} from '../../support/uniform-clients/client.js';
-import type { BrokerNode, Deployment } from '../../support/deployments/deployment.js';
-import { History } from '../../support/history/history.js';
-import { Patience } from '../../support/harness/patience.js';
+} from '../../support/uniform-clients/client.ts';
+import type { BrokerNode, Deployment } from '../../support/deployments/deployment.ts';
+import { History } from '../../support/history/history.ts';
+import { Patience } from '../../support/harness/patience.ts';
 
 /** No lease ends during a trial, so a message whose acknowledgement was lost keeps its queue from becoming empty. */
 export const LEASE_MS = 300_000;

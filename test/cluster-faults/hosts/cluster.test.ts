@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
-import type { Fault } from '../../support/deployments/faults.js';
-import { hostsMissing } from '../../support/deployments/hosts.js';
-import { runClusterFaults } from './schedule.js';
+import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.ts';
+import type { Fault } from '../../support/deployments/faults.ts';
+import { hostsMissing } from '../../support/deployments/hosts.ts';
+import { runClusterFaults } from './schedule.ts';
 
 const missing = hostsMissing();
 /** Faults of processes, links, hosts and disks. */

@@ -4,10 +4,10 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Disk } from '../../support/deployments/disk.js';
-import { Network, networkMissing } from '../../support/deployments/network.js';
-import { Program } from '../../support/deployments/program.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { Disk } from '../../support/deployments/disk.ts';
+import { Network, networkMissing } from '../../support/deployments/network.ts';
+import { Program } from '../../support/deployments/program.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const ECHO = `
   const listen = (port, then) => net.createServer((socket) => socket.pipe(socket)).listen(port, then);

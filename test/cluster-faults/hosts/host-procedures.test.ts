@@ -7,12 +7,12 @@ import { connect as connectTls, type ConnectionOptions, type TLSSocket } from 'n
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nkeyAuthenticator, type NodeConnectionOptions } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { networkMissing } from '../../support/deployments/network.js';
-import { natsIsAtLeast } from '../../support/cluster/nats-server.js';
-import { ascending, deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.js';
-import { blocksOf, FIRST_HOSTS, ManualHosts, OPERATOR } from '../../support/deploy-files/manual-hosts.js';
-import { certificateExpiries } from '../../support/deploy-files/monitoring.js';
-import { printedClientsCommand } from '../../support/deploy-files/two-machines.js';
+import { networkMissing } from '../../support/deployments/network.ts';
+import { natsIsAtLeast } from '../../support/cluster/nats-server.ts';
+import { ascending, deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.ts';
+import { blocksOf, FIRST_HOSTS, ManualHosts, OPERATOR } from '../../support/deploy-files/manual-hosts.ts';
+import { certificateExpiries } from '../../support/deploy-files/monitoring.ts';
+import { printedClientsCommand } from '../../support/deploy-files/two-machines.ts';
 
 /** AMQP's queues are on the controller, and the other queue goes to the second partition. */
 const QUEUES = ['amqp.default.jobs', 'orders'];

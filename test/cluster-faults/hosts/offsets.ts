@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { runWorker, Troubles, Worker, type Connection } from '../../support/workload/worker.js';
-import { Register } from '../../crash/kafka/books.js';
-import type { SideLoad } from './side-load.js';
+import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { runWorker, Troubles, Worker, type Connection } from '../../support/workload/worker.ts';
+import { Register } from '../../crash/kafka/books.ts';
+import type { SideLoad } from './side-load.ts';
 
 const TOPIC = 'offsets';
 /** They commit once. There are enough of them to reach most partitions. */

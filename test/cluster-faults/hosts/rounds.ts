@@ -1,16 +1,16 @@
 import { appendFileSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
-import type { Protocol } from '../../support/uniform-clients/client.js';
-import { PROTOCOLS } from '../../support/uniform-clients/index.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { StallWatch } from '../../support/harness/stall-watch.js';
-import { Workload } from '../../support/workload/workload.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { checkInternalErrors } from '../../support/harness/internal-errors.js';
-import { startOffsets } from './offsets.js';
-import { formatPauses, formatSeconds, type Pauses } from './pauses.js';
-import type { SideLoad } from './side-load.js';
+import type { Protocol } from '../../support/uniform-clients/client.ts';
+import { PROTOCOLS } from '../../support/uniform-clients/index.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { StallWatch } from '../../support/harness/stall-watch.ts';
+import { Workload } from '../../support/workload/workload.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { checkInternalErrors } from '../../support/harness/internal-errors.ts';
+import { startOffsets } from './offsets.ts';
+import { formatPauses, formatSeconds, type Pauses } from './pauses.ts';
+import type { SideLoad } from './side-load.ts';
 
 /** The shortest that Pub/Sub allows. */
 const LEASE_MS = 10_000;

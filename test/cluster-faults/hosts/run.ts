@@ -1,10 +1,10 @@
 // Runs the cluster faults for any number of rounds or minutes. test/support/README.md lists the options.
 // `npm run fault -- cluster --rounds 100 --seed 7 --faults kill-owner,cut-owner`
 import { parseArgs } from 'node:util';
-import { buildCurrentNats } from '../../../scripts/build-nats.js';
-import { parseFault } from '../../support/deployments/faults.js';
-import { networkMissing } from '../../support/deployments/network.js';
-import { runClusterFaults } from './schedule.js';
+import { buildCurrentNats } from '../../../scripts/build-nats.ts';
+import { parseFault } from '../../support/deployments/faults.ts';
+import { networkMissing } from '../../support/deployments/network.ts';
+import { runClusterFaults } from './schedule.ts';
 
 const { values } = parseArgs({
   options: {

@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { SeededIds } from '../../../src/base/ids.js';
+import { SeededIds } from '../../../src/base/ids.ts';
 import {
   hasTrait,
   inject,
   SINGLE_FAULTS,
   type Fault,
   type SingleFault,
-} from '../../support/deployments/faults.js';
-import { Hosts, type HostsOptions } from '../../support/deployments/hosts.js';
-import { Canaries } from '../../support/workload/canaries.js';
-import type { Pauses } from './pauses.js';
-import { playRounds, type LoadOptions, type Round } from './rounds.js';
+} from '../../support/deployments/faults.ts';
+import { Hosts, type HostsOptions } from '../../support/deployments/hosts.ts';
+import { Canaries } from '../../support/workload/canaries.ts';
+import type { Pauses } from './pauses.ts';
+import { playRounds, type LoadOptions, type Round } from './rounds.ts';
 
 const HOLD_MS_MIN = 2_000;
 const HOLD_MS_MORE = 5_000;

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
-import { scaled, scaledTimeout } from '../../support/harness/switches.js';
-import { Cluster, clusterMissing } from '../../support/deployments/cluster.js';
-import type { BrokerNode } from '../../support/deployments/deployment.js';
-import { suffer } from '../../support/deployments/faults.js';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.ts';
+import { scaled, scaledTimeout } from '../../support/harness/switches.ts';
+import { Cluster, clusterMissing } from '../../support/deployments/cluster.ts';
+import type { BrokerNode } from '../../support/deployments/deployment.ts';
+import { suffer } from '../../support/deployments/faults.ts';
 
 const ROUNDS = scaled(4);
 const STARVED_MS = 7_000;

@@ -1,16 +1,16 @@
 /* The broker's own work, which moves between the nodes of two releases during an upgrade. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Hook } from '../../clients/aws/sns-rig.js';
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import type { Protocol } from '../../support/uniform-clients/client.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { History } from '../../support/history/history.js';
-import { runWorker, Troubles, Worker } from '../../support/workload/worker.js';
-import { kafkaLedger } from '../../crash/kafka/ledger.js';
-import { Actors } from '../../crash/ledgers/actors.js';
-import type { SideLoad } from './side-load.js';
+import { Hook } from '../../clients/aws/sns-rig.ts';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import type { Protocol } from '../../support/uniform-clients/client.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { History } from '../../support/history/history.ts';
+import { runWorker, Troubles, Worker } from '../../support/workload/worker.ts';
+import { kafkaLedger } from '../../crash/kafka/ledger.ts';
+import { Actors } from '../../crash/ledgers/actors.ts';
+import type { SideLoad } from './side-load.ts';
 
 const PUSHED = 'pushed';
 

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../../support/deployments/cluster.js';
-import { serveCommand, type BrokerNode } from '../../support/deployments/deployment.js';
-import { LOG_DISTURBANCES } from '../../support/deployments/disturbances.js';
-import { polymq } from '../../crash/ledgers/copies.js';
-import { playRounds, type Round } from './rounds.js';
-import { routed, startKafkaLedger, startPushes } from './upgrade-loads.js';
+import { Cluster } from '../../support/deployments/cluster.ts';
+import { serveCommand, type BrokerNode } from '../../support/deployments/deployment.ts';
+import { LOG_DISTURBANCES } from '../../support/deployments/disturbances.ts';
+import { polymq } from '../../crash/ledgers/copies.ts';
+import { playRounds, type Round } from './rounds.ts';
+import { routed, startKafkaLedger, startPushes } from './upgrade-loads.ts';
 
 /** How long a node stays stopped. */
 const DOWN_MS = 1_000;

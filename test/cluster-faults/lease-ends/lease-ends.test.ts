@@ -1,15 +1,15 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
-import { LEASE_END_CAUSES } from '../../../src/core/lease-ends.js';
-import { FailoverCluster } from '../failover/faults.js';
-import { clusterMissing } from '../../support/deployments/cluster.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { SingleProcess } from '../../support/deployments/single-process.js';
-import { SCALE } from '../../support/harness/switches.js';
-import { QUEUE_LIMITS } from './limits.js';
-import { SHARE_LIMIT } from './share-limit.js';
-import { countLeft, each, LEASE_MS, Trial } from './trial.js';
-import { STORAGE_QUOTAS, WAYS, type Effect, type Place, type Way } from './ways.js';
+import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
+import { LEASE_END_CAUSES } from '../../../src/core/lease-ends.ts';
+import { FailoverCluster } from '../failover/faults.ts';
+import { clusterMissing } from '../../support/deployments/cluster.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { SingleProcess } from '../../support/deployments/single-process.ts';
+import { SCALE } from '../../support/harness/switches.ts';
+import { QUEUE_LIMITS } from './limits.ts';
+import { SHARE_LIMIT } from './share-limit.ts';
+import { countLeft, each, LEASE_MS, Trial } from './trial.ts';
+import { STORAGE_QUOTAS, WAYS, type Effect, type Place, type Way } from './ways.ts';
 
 const LIMITS = [...QUEUE_LIMITS, SHARE_LIMIT];
 /** MQTT delivers a message until it is acknowledged. */

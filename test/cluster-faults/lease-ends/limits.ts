@@ -1,14 +1,14 @@
 /* Each protocol's delivery limit, with a real client that takes one message at a time. */
 import { randomUUID } from 'node:crypto';
-import { amqp, type AmqpDelivery } from '../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../support/uniform-clients/amqp10.js';
-import type { Client, ConsumeOptions, Protocol } from '../../support/uniform-clients/client.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { sqs, sqsFifo } from '../../support/uniform-clients/sqs.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import type { BrokerNode } from '../../support/deployments/deployment.js';
+import { amqp, type AmqpDelivery } from '../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../support/uniform-clients/amqp10.ts';
+import type { Client, ConsumeOptions, Protocol } from '../../support/uniform-clients/client.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { sqs, sqsFifo } from '../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import type { BrokerNode } from '../../support/deployments/deployment.ts';
 
 /** Pub/Sub allows no lower limit. */
 const PUB_SUB_DELIVERIES = 5;

@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect } from 'vitest';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import type { BrokerNode } from '../../support/deployments/deployment.js';
-import { until } from '../../support/harness/patience.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import type { Limit } from './limits.js';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import type { BrokerNode } from '../../support/deployments/deployment.ts';
+import { until } from '../../support/harness/patience.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
+import type { Limit } from './limits.ts';
 
 let members = 0;
 

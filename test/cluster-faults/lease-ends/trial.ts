@@ -1,8 +1,8 @@
 /* One message under one limit. A way ends its first or its last delivery, and the trial counts the deliveries that it has left. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerNode } from '../../support/deployments/deployment.js';
-import { Patience, until } from '../../support/harness/patience.js';
-import type { Limit, OpenOptions, Receiver } from './limits.js';
+import type { BrokerNode } from '../../support/deployments/deployment.ts';
+import { Patience, until } from '../../support/harness/patience.ts';
+import type { Limit, OpenOptions, Receiver } from './limits.ts';
 
 const POLL_MS = 200;
 /** A single node's clock is moved past a lease. A cluster has no test clock, so its leases end in real time. */

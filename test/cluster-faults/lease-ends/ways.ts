@@ -1,11 +1,11 @@
 /* The ways in which a lease ends without an acknowledgement. Each says what docs/reference/delivery.md promises for it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { LeaseEndCause } from '../../../src/core/lease-ends.js';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import type { BrokerNode, Deployment } from '../../support/deployments/deployment.js';
-import { until } from '../../support/harness/patience.js';
-import type { Limit, Receiver } from './limits.js';
-import { each, LEASE_MS, post, type Trial } from './trial.js';
+import type { LeaseEndCause } from '../../../src/core/lease-ends.ts';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import type { BrokerNode, Deployment } from '../../support/deployments/deployment.ts';
+import { until } from '../../support/harness/patience.ts';
+import type { Limit, Receiver } from './limits.ts';
+import { each, LEASE_MS, post, type Trial } from './trial.ts';
 
 export type Effect = 'counts' | 'counts unless it is the last' | 'does not count';
 export type Place = 'one node' | 'RabbitMQ 4.3' | 'a cluster' | 'one partition';

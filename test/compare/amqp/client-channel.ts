@@ -1,7 +1,7 @@
-import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
-import type { Books } from './books/books.js';
-import type { Channel } from './client.js';
-import type { Settlement } from './steps.js';
+import type { Method } from '../../../src/connectors/amqp/wire/methods.ts';
+import type { Books } from './books/books.ts';
+import type { Channel } from './client.ts';
+import type { Settlement } from './steps.ts';
 
 const UNKNOWN_TAG = 100_000;
 

@@ -1,6 +1,6 @@
-import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
+import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 
 const ANSWER_MS = 60_000;
 /** The methods that a server sends without being asked. */

@@ -1,8 +1,8 @@
 /* The steps that are commands on one channel. */
-import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
-import { table } from '../../support/protocol-helpers/raw-amqp.js';
-import { describeDelivery, type ClientChannel } from './client-channel.js';
-import type { ChannelStep, StepOf } from './steps.js';
+import type { Method } from '../../../src/connectors/amqp/wire/methods.ts';
+import { table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { describeDelivery, type ClientChannel } from './client-channel.ts';
+import type { ChannelStep, StepOf } from './steps.ts';
 
 const COMMON = { ticket: 0, nowait: false, passive: false, noLocal: false } as const;
 

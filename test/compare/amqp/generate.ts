@@ -1,6 +1,6 @@
-import type { Random } from '../../support/harness/random.js';
-import { CHANNELS, type Message, type Settlement, type Step, type StepOf } from './steps.js';
-import { ROUTING_KEYS, Topology } from './topology.js';
+import type { Random } from '../../support/harness/random.ts';
+import { CHANNELS, type Message, type Settlement, type Step, type StepOf } from './steps.ts';
+import { ROUTING_KEYS, Topology } from './topology.ts';
 
 const STEPS_MIN = 25;
 const STEPS_MAX = 55;

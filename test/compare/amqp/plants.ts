@@ -1,6 +1,6 @@
-import { byAccomplice, type Plant } from '../planted.js';
-import type { Message, Step, Table } from './steps.js';
-import { suite } from './suite.js';
+import { byAccomplice, type Plant } from '../planted.ts';
+import type { Message, Step, Table } from './steps.ts';
+import { suite } from './suite.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 

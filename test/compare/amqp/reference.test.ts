@@ -1,5 +1,5 @@
-import { testAgainstReference } from '../fixed-seeds.js';
-import { PLANTS } from './plants.js';
-import { suite } from './suite.js';
+import { testAgainstReference } from '../fixed-seeds.ts';
+import { PLANTS } from './plants.ts';
+import { suite } from './suite.ts';
 
 testAgainstReference('amqp', suite, PLANTS, { single: 150, varied: 30 });

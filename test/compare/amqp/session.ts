@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { basicAuthorization } from '../../explorer/variations/start.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import type { History } from '../../support/history/history.js';
-import { Patience } from '../../support/harness/patience.js';
-import { describeMethod } from '../../support/protocol-helpers/amqp-texts.js';
-import type { Server, Session, SessionOptions, View } from '../suite.js';
-import { Books } from './books/books.js';
-import { ClientChannel, noteRelease, type Recorder, type Situation } from './client-channel.js';
-import { Connection, type Channel } from './client.js';
-import { declareArgs, send, type Command } from './commands.js';
-import { CHANNELS, connectionOf, SHORT_TTL_MS, type Step, type StepOf } from './steps.js';
+import { basicAuthorization } from '../../explorer/variations/start.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import type { History } from '../../support/history/history.ts';
+import { Patience } from '../../support/harness/patience.ts';
+import { describeMethod } from '../../support/protocol-helpers/amqp-texts.ts';
+import type { Server, Session, SessionOptions, View } from '../suite.ts';
+import { Books } from './books/books.ts';
+import { ClientChannel, noteRelease, type Recorder, type Situation } from './client-channel.ts';
+import { Connection, type Channel } from './client.ts';
+import { declareArgs, send, type Command } from './commands.ts';
+import { CHANNELS, connectionOf, SHORT_TTL_MS, type Step, type StepOf } from './steps.ts';
 
 /** After this many round trips without its confirm, a publish is shown as unconfirmed. */
 const CONFIRM_POLLS_MAX = 2000;

@@ -2,7 +2,7 @@
  * The steps of an AMQP script. A name begins with `@`, which a run replaces with its own prefix, and an exchange's with `@x`.
  * Channels are numbered from 0, and each connection has two. A step opens its channel, with confirms, if it is closed.
  */
-import { shorter, withoutOneField } from '../../support/harness/scripts.js';
+import { shorter, withoutOneField } from '../../support/harness/scripts.ts';
 
 export const CHANNELS = 6;
 export const CHANNELS_PER_CONNECTION = 2;

@@ -1,11 +1,11 @@
-import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
-import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../clients/amqp/rabbitmq.js';
-import type { Suite } from '../suite.js';
-import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.js';
-import { generateWithRetries } from './generate.js';
-import { AmqpSession } from './session.js';
-import { simpler, type Step } from './steps.js';
-import { forReference, vary } from './variations.js';
+import { ALL_VARIATIONS } from '../../explorer/variations/table.ts';
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../clients/amqp/rabbitmq.ts';
+import type { Suite } from '../suite.ts';
+import { CLUSTER_DIFFERENCES, SCRIPT_DIFFERENCES } from './differences/index.ts';
+import { generateWithRetries } from './generate.ts';
+import { AmqpSession } from './session.ts';
+import { simpler, type Step } from './steps.ts';
+import { forReference, vary } from './variations.ts';
 
 export const suite: Suite<Step> = {
   referenceName: 'RabbitMQ',

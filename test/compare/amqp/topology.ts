@@ -2,8 +2,8 @@
  * The resources of a random script. Each work queue `@qN` has a dead-letter queue `@dN` of its own, to which nobody publishes, because
  * messages from several sources would reach a shared one in any order.
  */
-import type { Random } from '../../support/harness/random.js';
-import { SHORT_TTL_MS, type Step, type StepOf, type Table } from './steps.js';
+import type { Random } from '../../support/harness/random.ts';
+import { SHORT_TTL_MS, type Step, type StepOf, type Table } from './steps.ts';
 
 /** Longer than any script. RabbitMQ checks the consumer timeout once a minute, and counting a queue renews its `x-expires`. */
 const LONG_MS = 3_600_000;

@@ -1,8 +1,8 @@
 /* What the variations do to an AMQP script. Both servers take the varied steps, and RabbitMQ ignores the arguments for groups. */
-import { GROUP_HEADER, groupModeOf, type Variation } from '../../explorer/variations/table.js';
-import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.js';
-import { isShort } from './differences/situation.js';
-import { stepsOf, type Step, type Table } from './steps.js';
+import { GROUP_HEADER, groupModeOf, type Variation } from '../../explorer/variations/table.ts';
+import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.ts';
+import { isShort } from './differences/situation.ts';
+import { stepsOf, type Step, type Table } from './steps.ts';
 
 type Steps = readonly VariedStep<Step>[];
 

@@ -3,9 +3,9 @@ import type {
   CreateAclsRequestAclCreation as Acl,
   DescribeAclsRequest as Filter,
   DescribeClientQuotasRequest,
-} from '../../../src/connectors/kafka/wire/gen/messages.js';
-import type { Random } from '../../support/harness/random.js';
-import { NAMES, REQUESTS } from './requests.js';
+} from '../../../src/connectors/kafka/wire/gen/messages.ts';
+import type { Random } from '../../support/harness/random.ts';
+import { NAMES, REQUESTS } from './requests.ts';
 
 export const USERS = ['ann', 'bob'];
 /** The users that a script may create. */

@@ -1,7 +1,7 @@
 /* The requests whose authorization is compared. Each leaves nothing behind that a later script would see. */
-import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
+import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 
 /** Each is the name of a topic, a group and a transactional id. */
 export const NAMES = ['a', 'ab', 'a.c', 'b.'];

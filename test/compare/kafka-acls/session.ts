@@ -4,11 +4,11 @@ import {
   logInWithPlain,
   logInWithScram,
   scramCredential,
-} from '../../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import type { Server, Session, View } from '../suite.js';
-import { GUESTS, USERS, type Step } from './generate.js';
-import { NAMES, REQUESTS, shareGroupOf } from './requests.js';
+} from '../../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import type { Server, Session, View } from '../suite.ts';
+import { GUESTS, USERS, type Step } from './generate.ts';
+import { NAMES, REQUESTS, shareGroupOf } from './requests.ts';
 
 export const PASSWORD = 'the-password';
 const EVERY_ACL = {

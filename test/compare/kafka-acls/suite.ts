@@ -1,9 +1,9 @@
-import { QUIET } from '../../clients/kafka/reference-kafka.js';
-import { JVM_FLAGS, startRealKafka } from '../../support/protocol-helpers/kafka-java.js';
-import { javaWithKafka } from '../../support/harness/foreign.js';
-import type { Difference, Server, Suite } from '../suite.js';
-import { generate, simpler, type Step } from './generate.js';
-import { AclSession, PASSWORD } from './session.js';
+import { QUIET } from '../../clients/kafka/reference-kafka.ts';
+import { JVM_FLAGS, startRealKafka } from '../../support/protocol-helpers/kafka-java.ts';
+import { javaWithKafka } from '../../support/harness/foreign.ts';
+import type { Difference, Server, Suite } from '../suite.ts';
+import { generate, simpler, type Step } from './generate.ts';
+import { AclSession, PASSWORD } from './session.ts';
 
 const AUTHORIZER = {
   CONNECTORS_KAFKA_AUTHORIZER: 'true',

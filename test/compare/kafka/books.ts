@@ -1,5 +1,5 @@
-import { NamedHistory } from '../../support/history/named-history.js';
-import { isTransactional, transactionOf } from './steps.js';
+import { NamedHistory } from '../../support/history/named-history.ts';
+import { isTransactional, transactionOf } from './steps.ts';
 
 export interface Stored {
   readonly offset: number;

@@ -1,8 +1,8 @@
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { codeName, type Answer, type Client } from './client.js';
-import type { Context } from './context.js';
-import type { Identity } from './members.js';
-import { isStatic, type Claim } from './steps.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { codeName, type Answer, type Client } from './client.ts';
+import type { Context } from './context.ts';
+import type { Identity } from './members.ts';
+import { isStatic, type Claim } from './steps.ts';
 
 export interface Profile {
   readonly topics: readonly string[];

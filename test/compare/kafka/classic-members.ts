@@ -1,12 +1,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeSubscription } from '../../../src/connectors/kafka/wire/consumer-protocol.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { assign, assignedPartitions, showDescribed, showJoined } from './classic-protocol.js';
-import { ClassicMember, type Profile } from './classic-member.js';
-import { codeName, until, type Answer } from './client.js';
-import type { Context } from './context.js';
-import { MEMBER_TIMEOUT_MS, type Holding, type Identity, type Members } from './members.js';
-import { isStatic, type Claim, type StepOf } from './steps.js';
+import { encodeSubscription } from '../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { assign, assignedPartitions, showDescribed, showJoined } from './classic-protocol.ts';
+import { ClassicMember, type Profile } from './classic-member.ts';
+import { codeName, until, type Answer } from './client.ts';
+import type { Context } from './context.ts';
+import { MEMBER_TIMEOUT_MS, type Holding, type Identity, type Members } from './members.ts';
+import { isStatic, type Claim, type StepOf } from './steps.ts';
 
 const ROUNDS_MAX = 4;
 const ANSWER_MS = 20;

@@ -3,9 +3,9 @@ import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
-} from '../../../src/connectors/kafka/wire/consumer-protocol.js';
-import { codeName, type Answer } from './client.js';
-import { topicOf, type Context } from './context.js';
+} from '../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import { codeName, type Answer } from './client.ts';
+import { topicOf, type Context } from './context.ts';
 
 type Joined = Answer<'JoinGroup'>['members'];
 

@@ -1,10 +1,10 @@
 /* Retention and compaction run in the background, so a step turns one on, waits for its whole effect, and turns it off. */
-import { until } from './client.js';
-import { topicOf, type Context } from './context.js';
-import type { Producers } from './producers.js';
-import { fetchFrom } from './readers.js';
-import { readFetched } from './records.js';
-import { alterSettings, EARLIEST, LATEST, listOffset, topicResource } from './topics.js';
+import { until } from './client.ts';
+import { topicOf, type Context } from './context.ts';
+import type { Producers } from './producers.ts';
+import { fetchFrom } from './readers.ts';
+import { readFetched } from './records.ts';
+import { alterSettings, EARLIEST, LATEST, listOffset, topicResource } from './topics.ts';
 
 /** It has one partition, and the broker's timestamps, by which Kafka begins a new segment. */
 export const COMPACTED_TOPIC = 'c';

@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { TRANSIENT } from '../../clients/kafka/probe.js';
-import type { Login } from '../../support/uniform-clients/client.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
+import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import { TRANSIENT } from '../../clients/kafka/probe.ts';
+import type { Login } from '../../support/uniform-clients/client.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
 
 export type Answer<Name extends ApiName> = Complete<Responses[Name]>;
 

@@ -1,9 +1,9 @@
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Fields } from '../../clients/kafka/probes/requests.js';
-import { codeName, type Client } from './client.js';
-import { groupBy, topicOf, type Context } from './context.js';
-import { MEMBER_TIMEOUT_MS, type Holding, type Identity, type Members } from './members.js';
-import { isStatic, type Claim, type StepOf } from './steps.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Fields } from '../../clients/kafka/probes/requests.ts';
+import { codeName, type Client } from './client.ts';
+import { groupBy, topicOf, type Context } from './context.ts';
+import { MEMBER_TIMEOUT_MS, type Holding, type Identity, type Members } from './members.ts';
+import { isStatic, type Claim, type StepOf } from './steps.ts';
 
 const JOINING = 0;
 const LEAVING = -1;

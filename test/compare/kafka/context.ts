@@ -1,10 +1,10 @@
-import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
-import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import type { Login } from '../../support/uniform-clients/client.js';
-import type { Server, SessionOptions, View } from '../suite.js';
-import { Books } from './books.js';
-import { Client, type Answer } from './client.js';
-import { DEAD_LETTER_TOPIC } from './share/steps.js';
+import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.ts';
+import type { Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import type { Login } from '../../support/uniform-clients/client.ts';
+import type { Server, SessionOptions, View } from '../suite.ts';
+import { Books } from './books.ts';
+import { Client, type Answer } from './client.ts';
+import { DEAD_LETTER_TOPIC } from './share/steps.ts';
 
 export interface KnownTopic {
   readonly id: string;

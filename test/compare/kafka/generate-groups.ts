@@ -1,5 +1,5 @@
-import { TOPICS, type Sketch, type SketchedGroup } from './sketch.js';
-import { isClassic, isStatic, type Claim, type Step } from './steps.js';
+import { TOPICS, type Sketch, type SketchedGroup } from './sketch.ts';
+import { isClassic, isStatic, type Claim, type Step } from './steps.ts';
 
 export function groupSteps(sketch: Sketch): Step[] {
   const entry = sketch.pick(sketch.groups);

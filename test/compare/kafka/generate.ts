@@ -6,12 +6,12 @@
  * - With `acks=0`, nothing says when a batch has been handled.
  * - Of the codecs, only gzip is in every version of Node.js.
  */
-import type { Random } from '../../support/harness/random.js';
-import { groupSteps } from './generate-groups.js';
-import { TIMES } from './records.js';
-import { generateShared } from './share/generate.js';
-import { PARTITIONS_MAX, Sketch, TOPICS } from './sketch.js';
-import type { Step, StepOf } from './steps.js';
+import type { Random } from '../../support/harness/random.ts';
+import { groupSteps } from './generate-groups.ts';
+import { TIMES } from './records.ts';
+import { generateShared } from './share/generate.ts';
+import { PARTITIONS_MAX, Sketch, TOPICS } from './sketch.ts';
+import type { Step, StepOf } from './steps.ts';
 
 const SETTINGS = [
   ['cleanup.policy', 'compact'],

@@ -1,14 +1,14 @@
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { ClassicMembers } from './classic-members.js';
-import { codeName } from './client.js';
-import { ConsumerMembers } from './consumer-members.js';
-import type { Context } from './context.js';
-import type { Holding, Identity, Members } from './members.js';
-import type { Producers } from './producers.js';
-import { fetchFrom } from './readers.js';
-import { readFetched } from './records.js';
-import { isClassic, type StepOf } from './steps.js';
-import { EARLIEST, listOffset } from './topics.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { ClassicMembers } from './classic-members.ts';
+import { codeName } from './client.ts';
+import { ConsumerMembers } from './consumer-members.ts';
+import type { Context } from './context.ts';
+import type { Holding, Identity, Members } from './members.ts';
+import type { Producers } from './producers.ts';
+import { fetchFrom } from './readers.ts';
+import { readFetched } from './records.ts';
+import { isClassic, type StepOf } from './steps.ts';
+import { EARLIEST, listOffset } from './topics.ts';
 
 /** So that a group takes several steps to read a partition, and may stop inside a batch. */
 const CONSUME_RECORDS = 5;

@@ -1,4 +1,4 @@
-import { testWithoutReference } from '../fixed-seeds.js';
-import { suite } from './suite.js';
+import { testWithoutReference } from '../fixed-seeds.ts';
+import { suite } from './suite.ts';
 
 testWithoutReference('kafka', suite, { cluster: 60 });

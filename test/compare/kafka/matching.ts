@@ -1,6 +1,6 @@
 /* How the listed differences recognize their cases. */
-import type { Outcome, View } from '../suite.js';
-import type { Step } from './steps.js';
+import type { Outcome, View } from '../suite.ts';
+import type { Step } from './steps.ts';
 
 type ScriptOutcome = Outcome<Step>;
 

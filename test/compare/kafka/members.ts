@@ -1,5 +1,5 @@
-import type { Client } from './client.js';
-import type { Claim, StepOf } from './steps.js';
+import type { Client } from './client.ts';
+import type { Claim, StepOf } from './steps.ts';
 
 /** Longer than any script, so that no member is ever timed out. */
 export const MEMBER_TIMEOUT_MS = 600_000;

@@ -1,6 +1,6 @@
-import { byAccomplice, type Plant } from '../planted.js';
-import type { Step } from './steps.js';
-import { suite } from './suite.js';
+import { byAccomplice, type Plant } from '../planted.ts';
+import type { Step } from './steps.ts';
+import { suite } from './suite.ts';
 
 const SEND: Step = { do: 'send', producer: 'plain', to: ['a0'], batches: [[0]] };
 

@@ -1,7 +1,7 @@
-import { codeName, PATIENCE_MS, until, type Answer, type Client } from './client.js';
-import { groupBy, type Context } from './context.js';
-import { batchOf, recordsOf, showTimestamp } from './records.js';
-import { isTransactional, transactionOf, type StepOf } from './steps.js';
+import { codeName, PATIENCE_MS, until, type Answer, type Client } from './client.ts';
+import { groupBy, type Context } from './context.ts';
+import { batchOf, recordsOf, showTimestamp } from './records.ts';
+import { isTransactional, transactionOf, type StepOf } from './steps.ts';
 
 const LONG_TIMEOUT_MS = 600_000;
 /** Enough for two requests. */

@@ -1,9 +1,9 @@
-import type { Patience } from '../../support/harness/patience.js';
-import { codeName, until, type Client } from './client.js';
-import { groupBy, partitionOf, topicOf, type Context } from './context.js';
-import { readFetched, showTimestamp, timestampOf, type Fetched } from './records.js';
-import type { StepOf } from './steps.js';
-import { EARLIEST, LATEST, listOffset, offsetBack } from './topics.js';
+import type { Patience } from '../../support/harness/patience.ts';
+import { codeName, until, type Client } from './client.ts';
+import { groupBy, partitionOf, topicOf, type Context } from './context.ts';
+import { readFetched, showTimestamp, timestampOf, type Fetched } from './records.ts';
+import type { StepOf } from './steps.ts';
+import { EARLIEST, LATEST, listOffset, offsetBack } from './topics.ts';
 
 const MAX_TIMESTAMP = -3;
 const TOPIC_IDS_FROM = 13;

@@ -5,20 +5,20 @@ import {
   buildBatch,
   type BatchOptions,
   type NewRecord,
-} from '../../../src/connectors/kafka/wire/batch/build.js';
-import { readTransactionOutcome } from '../../../src/connectors/kafka/wire/batch/control.js';
+} from '../../../src/connectors/kafka/wire/batch/build.ts';
+import { readTransactionOutcome } from '../../../src/connectors/kafka/wire/batch/control.ts';
 import {
   AT,
   BATCH_HEADER_BYTES,
   hasValidCrc,
   readBatchHeader,
   updateCrc,
-} from '../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.js';
-import type { Stored } from './books.js';
-import type { Answer } from './client.js';
-import type { Context } from './context.js';
-import type { StepOf } from './steps.js';
+} from '../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.ts';
+import type { Stored } from './books.ts';
+import type { Answer } from './client.ts';
+import type { Context } from './context.ts';
+import type { StepOf } from './steps.ts';
 
 export type Fetched = Answer<'Fetch'>['responses'][number]['partitions'][number];
 

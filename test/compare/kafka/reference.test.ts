@@ -1,5 +1,5 @@
-import { testAgainstReference } from '../fixed-seeds.js';
-import { PLANTS } from './plants.js';
-import { suite } from './suite.js';
+import { testAgainstReference } from '../fixed-seeds.ts';
+import { PLANTS } from './plants.ts';
+import { suite } from './suite.ts';
 
 testAgainstReference('kafka', suite, PLANTS, { single: 100, varied: 30 });

@@ -1,17 +1,17 @@
-import type { History } from '../../support/history/history.js';
-import type { Patience } from '../../support/harness/patience.js';
-import type { Server, Session, SessionOptions, View } from '../suite.js';
-import { applyRetention, compact } from './cleanup.js';
-import { until } from './client.js';
-import { Context, topicOf } from './context.js';
-import { Group } from './groups.js';
-import { Producers } from './producers.js';
-import { Readers } from './readers.js';
-import { DeadLetters } from './share/dead-letters.js';
-import { ShareGroup, type ShareStep } from './share/group.js';
-import { DEAD_LETTER_TOPIC } from './share/steps.js';
-import type { Step } from './steps.js';
-import { addPartitions, configure, createTopic, deleteRecords, deleteTopic, removeTopics } from './topics.js';
+import type { History } from '../../support/history/history.ts';
+import type { Patience } from '../../support/harness/patience.ts';
+import type { Server, Session, SessionOptions, View } from '../suite.ts';
+import { applyRetention, compact } from './cleanup.ts';
+import { until } from './client.ts';
+import { Context, topicOf } from './context.ts';
+import { Group } from './groups.ts';
+import { Producers } from './producers.ts';
+import { Readers } from './readers.ts';
+import { DeadLetters } from './share/dead-letters.ts';
+import { ShareGroup, type ShareStep } from './share/group.ts';
+import { DEAD_LETTER_TOPIC } from './share/steps.ts';
+import type { Step } from './steps.ts';
+import { addPartitions, configure, createTopic, deleteRecords, deleteTopic, removeTopics } from './topics.ts';
 
 /** The steps after which followers have nothing new to read. Any other may write a record or a marker, or start a follower. */
 const UNSEEN = /^(fetch|lookUp|join|sync|heartbeat|leave|settle|fetchOffsets|deleteOffsets|de.*Group|audit)$/;

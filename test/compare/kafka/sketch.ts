@@ -1,5 +1,5 @@
-import type { Random } from '../../support/harness/random.js';
-import { isTransactional, type Step } from './steps.js';
+import type { Random } from '../../support/harness/random.ts';
+import { isTransactional, type Step } from './steps.ts';
 
 export const TOPICS = ['a', 'b'];
 export const PARTITIONS_MAX = 4;

@@ -4,8 +4,8 @@
  * - Producers are `plain`, `idem1` or `tx1a`. `tx1a` and `tx1b` share the transactional id `tx1`, so they fence each other.
  * - Members are `classic1` or `consumer1`, after their protocol. With the ending `s`, they are static.
  */
-import { withoutOneField } from '../../support/harness/scripts.js';
-import type { ShareFields } from './share/steps.js';
+import { withoutOneField } from '../../support/harness/scripts.ts';
+import type { ShareFields } from './share/steps.ts';
 
 type Settings = Readonly<Record<string, string>>;
 

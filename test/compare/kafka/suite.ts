@@ -1,16 +1,16 @@
-import { ALL_VARIATIONS } from '../../explorer/variations/table.js';
-import { SCRIPT_DIFFERENCES } from '../../clients/kafka/kafka-differences.js';
-import { startReferenceKafka } from '../../clients/kafka/reference-kafka.js';
-import { javaWithKafka } from '../../support/harness/foreign.js';
-import type { Server, Suite } from '../suite.js';
-import { Client } from './client.js';
-import { generate } from './generate.js';
-import { MEMBER_TIMEOUT_MS } from './members.js';
-import { KafkaSession } from './session.js';
-import { SHARE_DIFFERENCES } from './share/differences.js';
-import { HEARTBEAT_MS, LOCK_MS_MIN } from './share/settings.js';
-import { simpler, type Step } from './steps.js';
-import { vary } from './variations.js';
+import { ALL_VARIATIONS } from '../../explorer/variations/table.ts';
+import { SCRIPT_DIFFERENCES } from '../../clients/kafka/kafka-differences.ts';
+import { startReferenceKafka } from '../../clients/kafka/reference-kafka.ts';
+import { javaWithKafka } from '../../support/harness/foreign.ts';
+import type { Server, Suite } from '../suite.ts';
+import { Client } from './client.ts';
+import { generate } from './generate.ts';
+import { MEMBER_TIMEOUT_MS } from './members.ts';
+import { KafkaSession } from './session.ts';
+import { SHARE_DIFFERENCES } from './share/differences.ts';
+import { HEARTBEAT_MS, LOCK_MS_MIN } from './share/settings.ts';
+import { simpler, type Step } from './steps.ts';
+import { vary } from './variations.ts';
 
 async function startReference(): Promise<Server> {
   const kafka = await startReferenceKafka({

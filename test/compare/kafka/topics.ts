@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeName, PATIENCE_MS, until } from './client.js';
-import { partitionOf, topicOf, type Context, type KnownTopic } from './context.js';
-import type { StepOf } from './steps.js';
+import { codeName, PATIENCE_MS, until } from './client.ts';
+import { partitionOf, topicOf, type Context, type KnownTopic } from './context.ts';
+import type { StepOf } from './steps.ts';
 
 export const LATEST = -1;
 export const EARLIEST = -2;

@@ -1,9 +1,9 @@
 /* What the variations do to a script for Kafka. Both servers take the varied steps. */
-import type { Variation } from '../../explorer/variations/table.js';
-import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.js';
-import { topicOf } from './context.js';
-import { TIMES } from './records.js';
-import type { Step, StepOf } from './steps.js';
+import type { Variation } from '../../explorer/variations/table.ts';
+import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.ts';
+import { topicOf } from './context.ts';
+import { TIMES } from './records.ts';
+import type { Step, StepOf } from './steps.ts';
 
 type Steps = readonly VariedStep<Step>[];
 

@@ -1,6 +1,6 @@
-import type { Definitions } from '../amqp/books/definitions.js';
-import type { Table } from '../amqp/steps.js';
-import type { Step } from './steps.js';
+import type { Definitions } from '../amqp/books/definitions.ts';
+import type { Table } from '../amqp/steps.ts';
+import type { Step } from './steps.ts';
 
 /** Tells the books of the AMQP script about an estate's policies and shovel, and records the messages of its other queues. */
 export class EstateBooks {

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, request, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { programArguments } from '../../support/broker/process.js';
+import { programArguments } from '../../support/broker/process.ts';
 
 export interface CommandOptions {
   /** RabbitMQ's management API, and Polymq's admin API. */

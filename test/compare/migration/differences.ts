@@ -1,8 +1,8 @@
 /* Where a migrated estate may differ from its copy. Each entry applies only if the plan has named the difference. */
-import { SCRIPT_DIFFERENCES } from '../amqp/differences/index.js';
-import type { Difference, Outcome } from '../suite.js';
-import { differingObservers, mapLines } from '../views.js';
-import type { Step } from './steps.js';
+import { SCRIPT_DIFFERENCES } from '../amqp/differences/index.ts';
+import type { Difference, Outcome } from '../suite.ts';
+import { differingObservers, mapLines } from '../views.ts';
+import type { Step } from './steps.ts';
 import {
   hasSameVolumes,
   isConfinedTo,
@@ -10,8 +10,8 @@ import {
   isShort,
   readyOf,
   type Seen as AmqpSeen,
-} from '../amqp/differences/situation.js';
-import { stepsOf } from '../amqp/steps.js';
+} from '../amqp/differences/situation.ts';
+import { stepsOf } from '../amqp/steps.ts';
 
 type Seen = Outcome<Step>;
 

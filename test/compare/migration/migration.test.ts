@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { ROOT } from '../../explorer/mistakes/sets.js';
-import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
-import { Comparison, type Failure } from '../comparison.js';
-import { search, seededScripts } from '../search.js';
-import { MIGRATION_DIFFERENCES } from './differences.js';
-import { suite } from './suite.js';
+import { ROOT } from '../../explorer/mistakes/sets.ts';
+import { scaled, scaledTimeout, seedOr } from '../../support/harness/switches.ts';
+import { Comparison, type Failure } from '../comparison.ts';
+import { search, seededScripts } from '../search.ts';
+import { MIGRATION_DIFFERENCES } from './differences.ts';
+import { suite } from './suite.ts';
 
 /** At scale 1. */
 const ESTATES = 20;

@@ -1,13 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Channel, type ConfirmChannel } from 'amqplib';
-import type { History } from '../../support/history/history.js';
-import { audit } from '../../support/history/named-history.js';
-import type { Patience } from '../../support/harness/patience.js';
-import { AmqpSession } from '../amqp/session.js';
-import type { Server, Session, SessionOptions, View } from '../suite.js';
-import { EstateBooks } from './books.js';
-import { runCommand, type CommandOptions, type CommandResult } from './command.js';
-import type { Step } from './steps.js';
+import type { History } from '../../support/history/history.ts';
+import { audit } from '../../support/history/named-history.ts';
+import type { Patience } from '../../support/harness/patience.ts';
+import { AmqpSession } from '../amqp/session.ts';
+import type { Server, Session, SessionOptions, View } from '../suite.ts';
+import { EstateBooks } from './books.ts';
+import { runCommand, type CommandOptions, type CommandResult } from './command.ts';
+import type { Step } from './steps.ts';
 
 const POLL_MS = 50;
 const POLLS_MAX = 1200;

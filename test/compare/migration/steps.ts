@@ -1,8 +1,8 @@
 /* An estate is an AMQP script with further resources, and a migration in its middle. `$` in a path stands for its virtual host. */
-import type { Random } from '../../support/harness/random.js';
-import { generate as generateScript } from '../amqp/generate.js';
-import { CHANNELS, CHANNELS_PER_CONNECTION, type Step as AmqpStep, type Table } from '../amqp/steps.js';
-import { Draws } from '../amqp/topology.js';
+import type { Random } from '../../support/harness/random.ts';
+import { generate as generateScript } from '../amqp/generate.ts';
+import { CHANNELS, CHANNELS_PER_CONNECTION, type Step as AmqpStep, type Table } from '../amqp/steps.ts';
+import { Draws } from '../amqp/topology.ts';
 
 export type Step =
   | AmqpStep

@@ -1,9 +1,9 @@
-import { RABBITMQ_4, startRabbitMq } from '../../clients/amqp/rabbitmq.js';
-import { suite as amqp } from '../amqp/suite.js';
-import type { Server, Suite } from '../suite.js';
-import { DIFFERENCES } from './differences.js';
-import { EstateSession } from './session.js';
-import { generate, type Step } from './steps.js';
+import { RABBITMQ_4, startRabbitMq } from '../../clients/amqp/rabbitmq.ts';
+import { suite as amqp } from '../amqp/suite.ts';
+import type { Server, Suite } from '../suite.ts';
+import { DIFFERENCES } from './differences.ts';
+import { EstateSession } from './session.ts';
+import { generate, type Step } from './steps.ts';
 
 const PLUGINS = ['shovel', 'shovel_management', 'federation', 'random_exchange'].map(
   (name) => `rabbitmq_${name}`,

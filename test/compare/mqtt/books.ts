@@ -2,12 +2,12 @@
  * Tells a history which copies the sessions and the shared subscriptions are owed. A copy is owed if its publish was acknowledged and it
  * travels with QoS 1 or 2, unless it expires, its session ends, or its subscription ends before its delivery has begun.
  */
-import { NamedHistory } from '../../support/history/named-history.js';
-import type { Delivery } from './deliveries.js';
-import { isShared } from './receiver.js';
-import { groupOf } from './shares.js';
-import type { State } from './state.js';
-import { isShare, matches, SHARES, type Filter, type Message, type Step, type Subscribe } from './steps.js';
+import { NamedHistory } from '../../support/history/named-history.ts';
+import type { Delivery } from './deliveries.ts';
+import { isShared } from './receiver.ts';
+import { groupOf } from './shares.ts';
+import type { State } from './state.ts';
+import { isShare, matches, SHARES, type Filter, type Message, type Step, type Subscribe } from './steps.ts';
 
 interface Copy {
   readonly number: number;

@@ -1,14 +1,14 @@
 import type { IPublishPacket, Packet } from 'mqtt-packet';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import type { View } from '../suite.js';
-import type { Books } from './books.js';
-import { Connection, FIRST_FAILURE } from './connection.js';
-import { viewOfDeliveries, type Delivery } from './deliveries.js';
-import type { Packets } from './packets.js';
-import { isShared, Receiver } from './receiver.js';
-import type { Shares } from './shares.js';
-import type { ClientState } from './state.js';
-import { OVERLAPPING, UNRELEASED_TOPIC, type Connect, type Message, type Step } from './steps.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import type { View } from '../suite.ts';
+import type { Books } from './books.ts';
+import { Connection, FIRST_FAILURE } from './connection.ts';
+import { viewOfDeliveries, type Delivery } from './deliveries.ts';
+import type { Packets } from './packets.ts';
+import { isShared, Receiver } from './receiver.ts';
+import type { Shares } from './shares.ts';
+import type { ClientState } from './state.ts';
+import { OVERLAPPING, UNRELEASED_TOPIC, type Connect, type Message, type Step } from './steps.ts';
 
 const UNSEEN_PACKET_ID = 0xffff;
 

@@ -1,6 +1,6 @@
 import type { Packet } from 'mqtt-packet';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { MqttSocket } from '../../support/protocol-helpers/mqtt-socket.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { MqttSocket } from '../../support/protocol-helpers/mqtt-socket.ts';
 
 /** A server that takes longer has stalled. */
 const ANSWER_MS_MAX = 20_000;

@@ -1,6 +1,6 @@
 /* A PUBLISH that a client has received, and its line in a view. */
-import type { View } from '../suite.js';
-import type { Qos } from './steps.js';
+import type { View } from '../suite.ts';
+import type { Qos } from './steps.ts';
 
 export interface Delivery {
   /** See `Message.id`. */

@@ -1,9 +1,9 @@
 /* The intended differences from Mosquitto 2.0.20. Those of malformed packets, which no script sends, are in scripts/mqtt. */
-import type { Difference, Outcome, View } from '../suite.js';
-import { differingObservers } from '../views.js';
-import { deliveriesIn, deliveryObservers, viewOfDeliveries, type Delivery } from './deliveries.js';
-import { FAULTS } from './session.js';
-import { ClientState, State } from './state.js';
+import type { Difference, Outcome, View } from '../suite.ts';
+import { differingObservers } from '../views.ts';
+import { deliveriesIn, deliveryObservers, viewOfDeliveries, type Delivery } from './deliveries.ts';
+import { FAULTS } from './session.ts';
+import { ClientState, State } from './state.ts';
 import {
   matches,
   MEMBERS,
@@ -13,7 +13,7 @@ import {
   type Filter,
   type Qos,
   type Step,
-} from './steps.js';
+} from './steps.ts';
 
 type Seen = Outcome<Step>;
 

@@ -8,9 +8,9 @@
  * - Shared messages do not expire, because the choice of the member would decide whether they do.
  * Keep-alive, topic aliases, Maximum Packet Size, logins and malformed packets have their own tests, and `npm run test:mqtt`.
  */
-import type { Random } from '../../support/harness/random.js';
-import { skipsWill } from './differences.js';
-import { State } from './state.js';
+import type { Random } from '../../support/harness/random.ts';
+import { skipsWill } from './differences.ts';
+import { State } from './state.ts';
 import {
   GROUP_H_ID,
   MEMBERS,
@@ -24,7 +24,7 @@ import {
   type Message,
   type Qos,
   type Step,
-} from './steps.js';
+} from './steps.ts';
 
 const TOPICS = ['a/1', 'a/1', 'a/1', 'a/2', 'a/2', 'b/1', 'a', 'a/', 'b/2/x', '$d/1'];
 /** Within each list, no topic matches two filters. */

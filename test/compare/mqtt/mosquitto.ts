@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Program } from '../../support/deployments/program.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { mosquittoServer } from '../../support/harness/foreign.js';
-import { freePort } from '../../support/harness/free-port.js';
-import type { Server } from '../suite.js';
+import { Program } from '../../support/deployments/program.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { mosquittoServer } from '../../support/harness/foreign.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import type { Server } from '../suite.ts';
 
 /** More than any script has in flight, so that only a client's Receive Maximum holds messages back. */
 export const IN_FLIGHT_MAX = 1000;

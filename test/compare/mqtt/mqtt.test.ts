@@ -1,6 +1,6 @@
-import { testAgainstReference, testWithoutReference } from '../fixed-seeds.js';
-import { PLANTS } from './plants.js';
-import { suite } from './suite.js';
+import { testAgainstReference, testWithoutReference } from '../fixed-seeds.ts';
+import { PLANTS } from './plants.ts';
+import { suite } from './suite.ts';
 
 // Its scripts mostly wait for messages and sessions to expire, so more of them run at once.
 const lanes = 8;

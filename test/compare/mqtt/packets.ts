@@ -1,6 +1,6 @@
 import type { IConnectPacket, IPublishPacket, Packet } from 'mqtt-packet';
-import type { SessionOptions } from '../suite.js';
-import type { Connect, Disconnect, Duration, Message, Subscribe } from './steps.js';
+import type { SessionOptions } from '../suite.ts';
+import type { Connect, Disconnect, Duration, Message, Subscribe } from './steps.ts';
 
 export const LONG_SECONDS = 3600;
 const WITH_WILL = 0x04;

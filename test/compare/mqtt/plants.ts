@@ -1,6 +1,6 @@
-import { byAccomplice, type Plant } from '../planted.js';
-import { MqttSession } from './session.js';
-import type { Step } from './steps.js';
+import { byAccomplice, type Plant } from '../planted.ts';
+import { MqttSession } from './session.ts';
+import type { Step } from './steps.ts';
 
 const connect = (receiveMaximum: number): Step => ({
   do: 'connect',

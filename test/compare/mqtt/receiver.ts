@@ -1,7 +1,7 @@
 import type { IPublishPacket } from 'mqtt-packet';
-import type { Connection } from './connection.js';
-import type { Delivery } from './deliveries.js';
-import { SHARED_TOPICS, type Ack } from './steps.js';
+import type { Connection } from './connection.ts';
+import type { Delivery } from './deliveries.ts';
+import { SHARED_TOPICS, type Ack } from './steps.ts';
 
 const UNSPECIFIED_ERROR = 0x80;
 

@@ -1,15 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import type { History } from '../../support/history/history.js';
-import type { Patience } from '../../support/harness/patience.js';
-import type { Server, Session, SessionOptions, View } from '../suite.js';
-import { Books } from './books.js';
-import { Client, type Surroundings } from './client.js';
-import type { Delivery } from './deliveries.js';
-import { LONG_SECONDS, Packets } from './packets.js';
-import { Shares } from './shares.js';
-import { State } from './state.js';
-import { isShare, WATCHER, type Disconnect, type Message, type Step } from './steps.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import type { History } from '../../support/history/history.ts';
+import type { Patience } from '../../support/harness/patience.ts';
+import type { Server, Session, SessionOptions, View } from '../suite.ts';
+import { Books } from './books.ts';
+import { Client, type Surroundings } from './client.ts';
+import type { Delivery } from './deliveries.ts';
+import { LONG_SECONDS, Packets } from './packets.ts';
+import { Shares } from './shares.ts';
+import { State } from './state.ts';
+import { isShare, WATCHER, type Disconnect, type Message, type Step } from './steps.ts';
 
 /** Mosquitto counts in whole seconds, and looks at its deadlines ten times a second. */
 const LATE_MS = 1300;

@@ -2,9 +2,9 @@
  * A server chooses the member of a shared subscription, and whether a message waits for a member that is away or busy. So deliveries are
  * compared for the group as a whole, whenever every member is connected and acknowledges. Each member's own are checked as they arrive.
  */
-import type { Delivery } from './deliveries.js';
-import type { State } from './state.js';
-import { GROUP_H_ID, MEMBERS, SHARES, type Filter, type Message, type Step } from './steps.js';
+import type { Delivery } from './deliveries.ts';
+import type { State } from './state.ts';
+import { GROUP_H_ID, MEMBERS, SHARES, type Filter, type Message, type Step } from './steps.ts';
 
 type Group = keyof typeof SHARES;
 

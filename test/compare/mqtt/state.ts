@@ -1,5 +1,5 @@
 /* What the clients have asked for. It follows from the steps alone, and predicts no delivery. */
-import type { Connect, Disconnect, Duration, Filter, Step, Will } from './steps.js';
+import type { Connect, Disconnect, Duration, Filter, Step, Will } from './steps.ts';
 
 export class ClientState {
   connection: Connect | undefined;

@@ -1,5 +1,5 @@
 /* The steps of a script. Names are written without the name of the run, which a session adds as their second level. */
-import { withoutOneField } from '../../support/harness/scripts.js';
+import { withoutOneField } from '../../support/harness/scripts.ts';
 
 export type Qos = 0 | 1 | 2;
 

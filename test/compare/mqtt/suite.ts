@@ -1,11 +1,11 @@
-import { mosquittoServer } from '../../support/harness/foreign.js';
-import type { Suite } from '../suite.js';
-import { DIFFERENCES } from './differences.js';
-import { generate } from './generate.js';
-import { IN_FLIGHT_MAX, startMosquitto } from './mosquitto.js';
-import { MqttSession } from './session.js';
-import { simpler, type Step } from './steps.js';
-import { vary } from './variations.js';
+import { mosquittoServer } from '../../support/harness/foreign.ts';
+import type { Suite } from '../suite.ts';
+import { DIFFERENCES } from './differences.ts';
+import { generate } from './generate.ts';
+import { IN_FLIGHT_MAX, startMosquitto } from './mosquitto.ts';
+import { MqttSession } from './session.ts';
+import { simpler, type Step } from './steps.ts';
+import { vary } from './variations.ts';
 
 export const suite: Suite<Step> = {
   referenceName: 'Mosquitto',

@@ -1,7 +1,7 @@
 /* What the variations do to a script for MQTT. Both servers take the varied steps. */
-import type { Variation } from '../../explorer/variations/table.js';
-import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.js';
-import type { Step } from './steps.js';
+import type { Variation } from '../../explorer/variations/table.ts';
+import { unvaried, withEffect, type VariedStep } from '../../explorer/variations/varied-steps.ts';
+import type { Step } from './steps.ts';
 
 type Steps = readonly VariedStep<Step>[];
 

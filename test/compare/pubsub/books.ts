@@ -1,5 +1,5 @@
-import type { History } from '../../support/history/history.js';
-import { audit, type Claim } from '../../support/history/named-history.js';
+import type { History } from '../../support/history/history.ts';
+import { audit, type Claim } from '../../support/history/named-history.ts';
 
 interface Account {
   /** Undefined once the topic is deleted. */

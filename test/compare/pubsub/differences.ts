@@ -1,7 +1,7 @@
 /* Where the emulator departs from Google's documentation, or that leaves a choice. */
-import type { Difference, Outcome, View } from '../suite.js';
-import { INVALID } from './generate.js';
-import type { Step, SubscriptionSettings } from './steps.js';
+import type { Difference, Outcome, View } from '../suite.ts';
+import { INVALID } from './generate.ts';
+import type { Step, SubscriptionSettings } from './steps.ts';
 
 type Seen = Outcome<Step>;
 

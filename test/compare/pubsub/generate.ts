@@ -1,5 +1,5 @@
-import type { Random } from '../../support/harness/random.js';
-import type { Kind, Message, Step, SubscriptionSettings } from './steps.js';
+import type { Random } from '../../support/harness/random.ts';
+import type { Kind, Message, Step, SubscriptionSettings } from './steps.ts';
 
 const NAMES: Readonly<Record<Kind, readonly string[]>> = {
   topics: ['t0', 't1', 't2'],

@@ -1,5 +1,5 @@
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import type { Kind, Message, SubscriptionSettings } from './steps.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import type { Kind, Message, SubscriptionSettings } from './steps.ts';
 
 const PROJECT = 'projects/compare';
 const CALL_MS_MAX = 60_000;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { History } from '../../support/history/history.js';
-import type { Patience } from '../../support/harness/patience.js';
-import type { Server, Session, View } from '../suite.js';
-import { Books } from './books.js';
-import { AVRO_SCHEMA, encodeBody, RestClient, type Answer } from './rest.js';
-import type { Kind, Step } from './steps.js';
+import type { History } from '../../support/history/history.ts';
+import type { Patience } from '../../support/harness/patience.ts';
+import type { Server, Session, View } from '../suite.ts';
+import { Books } from './books.ts';
+import { AVRO_SCHEMA, encodeBody, RestClient, type Answer } from './rest.ts';
+import type { Kind, Step } from './steps.ts';
 
 interface Received {
   readonly ackId: string;

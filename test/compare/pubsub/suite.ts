@@ -1,9 +1,9 @@
-import { emulatorJar, startEmulator } from '../../clients/gcp/emulator.js';
-import type { Suite } from '../suite.js';
-import { DIFFERENCES } from './differences.js';
-import { generate } from './generate.js';
-import { PubSubSession } from './session.js';
-import { simpler, type Step } from './steps.js';
+import { emulatorJar, startEmulator } from '../../clients/gcp/emulator.ts';
+import type { Suite } from '../suite.ts';
+import { DIFFERENCES } from './differences.ts';
+import { generate } from './generate.ts';
+import { PubSubSession } from './session.ts';
+import { simpler, type Step } from './steps.ts';
 
 const jar = emulatorJar();
 

@@ -1,8 +1,8 @@
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { exchangeOf, throughExchange } from '../../support/uniform-clients/rabbitmq.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES } from './raw.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { exchangeOf, throughExchange } from '../../support/uniform-clients/rabbitmq.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES } from './raw.ts';
 
 /** Publishes to a headers exchange, and gets from a queue that is bound to it. */
 export const amqpDriver: Driver = {

@@ -1,10 +1,10 @@
-import { amqp10Anonymous } from '../../support/uniform-clients/amqp10.js';
-import { encode } from '../../support/uniform-clients/amqp10-peer.js';
-import { throughExchange } from '../../support/uniform-clients/rabbitmq.js';
-import { amqpDriver } from './amqp.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES } from './raw.js';
+import { amqp10Anonymous } from '../../support/uniform-clients/amqp10.ts';
+import { encode } from '../../support/uniform-clients/amqp10-peer.ts';
+import { throughExchange } from '../../support/uniform-clients/rabbitmq.ts';
+import { amqpDriver } from './amqp.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES } from './raw.ts';
 
 /** The resources of the AMQP driver, over AMQP 1.0 with RabbitMQ's addresses. */
 export const amqp10Driver: Driver = {

@@ -1,8 +1,8 @@
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { LEASE_MS, using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES, postNested } from './raw.js';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { LEASE_MS, using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES, postNested } from './raw.ts';
 
 export const sqsDriver: Driver = {
   ...using(sqs),

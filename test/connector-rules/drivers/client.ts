@@ -1,6 +1,6 @@
 /* The suite's view of a client of the rig: one message at a time, with one attribute. */
-import type { Consumer, Endpoint, Protocol } from '../../support/uniform-clients/client.js';
-import { mapValues } from '../../support/uniform-clients/parts.js';
+import type { Consumer, Endpoint, Protocol } from '../../support/uniform-clients/client.ts';
+import { mapValues } from '../../support/uniform-clients/parts.ts';
 
 /** The longest that every protocol allows. */
 export const LEASE_MS = 300_000;

@@ -1,7 +1,7 @@
-import type { Login } from '../../support/uniform-clients/client.js';
-import type { using } from './client.js';
+import type { Login } from '../../support/uniform-clients/client.ts';
+import type { using } from './client.ts';
 
-export type { Client, Received, Target } from './client.js';
+export type { Client, Received, Target } from './client.ts';
 export type { Login };
 
 export type Variables = Readonly<Record<string, string>>;

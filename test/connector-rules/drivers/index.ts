@@ -1,14 +1,14 @@
-import { amqp10Driver } from './amqp10.js';
-import { amqpDriver } from './amqp.js';
-import { snsDriver, sqsDriver } from './aws.js';
-import type { Driver } from './driver.js';
-import { kafkaDriver } from './kafka.js';
-import { linesDriver, scrollsDriver } from './lines.js';
-import { mqttDriver } from './mqtt.js';
-import { nativeDriver } from './native.js';
-import { pubSubDriver } from './pubsub.js';
-import { serviceBusDriver, serviceBusTopicDriver } from './service-bus.js';
-import { stompDriver } from './stomp.js';
+import { amqp10Driver } from './amqp10.ts';
+import { amqpDriver } from './amqp.ts';
+import { snsDriver, sqsDriver } from './aws.ts';
+import type { Driver } from './driver.ts';
+import { kafkaDriver } from './kafka.ts';
+import { linesDriver, scrollsDriver } from './lines.ts';
+import { mqttDriver } from './mqtt.ts';
+import { nativeDriver } from './native.ts';
+import { pubSubDriver } from './pubsub.ts';
+import { serviceBusDriver, serviceBusTopicDriver } from './service-bus.ts';
+import { stompDriver } from './stomp.ts';
 
 /** Every connector needs at least one. */
 export const DRIVERS: readonly Driver[] = [

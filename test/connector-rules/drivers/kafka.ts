@@ -1,7 +1,7 @@
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES } from './raw.js';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES } from './raw.ts';
 
 function sizePrefix(bytes: number): Buffer {
   const prefix = Buffer.alloc(4);

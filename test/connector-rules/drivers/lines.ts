@@ -1,8 +1,8 @@
-import { lines, scrolls } from '../../support/uniform-clients/lines.js';
-import { LINE_BYTES_MAX, LOAN_MS } from '../../support/lines-connector/session.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo } from './raw.js';
+import { lines, scrolls } from '../../support/uniform-clients/lines.ts';
+import { LINE_BYTES_MAX, LOAN_MS } from '../../support/lines-connector/session.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo } from './raw.ts';
 
 export const linesDriver: Driver = {
   ...using(lines),

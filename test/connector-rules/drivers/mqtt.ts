@@ -1,7 +1,7 @@
-import { mqttShared } from '../../support/uniform-clients/mqtt.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo } from './raw.js';
+import { mqttShared } from '../../support/uniform-clients/mqtt.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo } from './raw.ts';
 
 export const mqttDriver: Driver = {
   ...using(mqttShared),

@@ -1,7 +1,7 @@
-import { native } from '../../support/uniform-clients/native.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { beginLargeCall, postNested } from './raw.js';
+import { native } from '../../support/uniform-clients/native.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { beginLargeCall, postNested } from './raw.ts';
 
 export const nativeDriver: Driver = {
   ...using(native),

@@ -1,7 +1,7 @@
-import { pubSub, topicOf } from '../../support/uniform-clients/pubsub.js';
-import { LEASE_MS, using } from './client.js';
-import type { Driver } from './driver.js';
-import { beginLargeCall, postNested } from './raw.js';
+import { pubSub, topicOf } from '../../support/uniform-clients/pubsub.ts';
+import { LEASE_MS, using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { beginLargeCall, postNested } from './raw.ts';
 
 export const pubSubDriver: Driver = {
   ...using(pubSub),

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
-import { serviceBus, serviceBusTopic } from '../../support/uniform-clients/service-bus.js';
-import { LEASE_MS, using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES } from './raw.js';
+import { serviceBus, serviceBusTopic } from '../../support/uniform-clients/service-bus.ts';
+import { LEASE_MS, using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES } from './raw.ts';
 
 /** Sends an `open` frame whose properties are lists nested to this depth, and rejects with the broker's answer if that is an error. */
 async function openNested(port: number, depth: number): Promise<void> {

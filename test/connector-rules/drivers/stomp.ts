@@ -1,7 +1,7 @@
-import { stompDeclaring } from '../../support/uniform-clients/stomp.js';
-import { using } from './client.js';
-import type { Driver } from './driver.js';
-import { answerTo, LARGE_BYTES } from './raw.js';
+import { stompDeclaring } from '../../support/uniform-clients/stomp.ts';
+import { using } from './client.ts';
+import type { Driver } from './driver.ts';
+import { answerTo, LARGE_BYTES } from './raw.ts';
 
 export const stompDriver: Driver = {
   ...using(stompDeclaring),

@@ -1,22 +1,22 @@
-import './add-example.js';
+import './add-example.ts';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { configFrom, readConfig } from '../../../src/app/read-config.js';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
-import { startPolymq, type RunningBroker, type StartOptions } from '../../../src/app/start.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { configFrom, readConfig } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
+import { startPolymq, type RunningBroker, type StartOptions } from '../../../src/app/start.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { NATIVE_LIMITS } from '../../../src/connectors/native/limits.ts';
 import {
   spawnBroker,
   UNOPTIMIZED,
   type BrokerProcess,
   type ProcessOptions,
-} from '../../support/broker/process.js';
-import type { Variables } from '../drivers/driver.js';
-import { DRIVERS } from '../drivers/index.js';
+} from '../../support/broker/process.ts';
+import type { Variables } from '../drivers/driver.ts';
+import { DRIVERS } from '../drivers/index.ts';
 
 /* Brokers with every connector and the example. A test file imports this before anything of the product. */
 
@@ -37,7 +37,7 @@ export const MAIN = join(import.meta.dirname, '../../../src/app/main.ts');
 
 /** `earlier` flags come before the import that loads the descriptors. */
 export function nodeFlags(earlier: readonly string[] = []): readonly string[] {
-  return [...UNOPTIMIZED, '--import', 'tsx', ...earlier, '--import', supportUrl('add-example.ts')];
+  return [...UNOPTIMIZED, ...earlier, '--import', supportUrl('add-example.ts')];
 }
 
 export function supportUrl(file: string): string {

@@ -1,8 +1,8 @@
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Client, Driver, Received, Target } from '../drivers/driver.js';
-import { DRIVERS } from '../drivers/index.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Client, Driver, Received, Target } from '../drivers/driver.ts';
+import { DRIVERS } from '../drivers/index.ts';
 
 export interface Reachable {
   address(listener: string): { readonly port: number };

@@ -1,6 +1,6 @@
 import { SignJWT } from 'jose';
-import type { Login, Variables } from '../drivers/driver.js';
-import { DRIVERS } from '../drivers/index.js';
+import type { Login, Variables } from '../drivers/driver.ts';
+import { DRIVERS } from '../drivers/index.ts';
 
 const KEY = 'a-secret-of-at-least-thirty-two-bytes';
 

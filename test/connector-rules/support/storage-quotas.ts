@@ -1,4 +1,4 @@
-import type { Reachable } from './clients.js';
+import type { Reachable } from './clients.ts';
 
 export const QUOTA_BYTES = 10_000;
 /** Two of these fill a quota. */

@@ -1,8 +1,8 @@
 /* What the clients of the Kafka ledger have seen, and the rules for offsets. */
 import { isDeepStrictEqual } from 'node:util';
-import { audit } from '../../support/history/named-history.js';
-import { Violation } from '../../support/history/violation.js';
-import { Sends } from '../ledgers/sends.js';
+import { audit } from '../../support/history/named-history.ts';
+import { Violation } from '../../support/history/violation.ts';
+import { Sends } from '../ledgers/sends.ts';
 
 export interface Entry {
   readonly offset: number;

@@ -1,8 +1,8 @@
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { Refusal, type Send } from '../../support/uniform-clients/kafka-requests.js';
-import type { Register } from './books.js';
-import type { ActorParts } from './producers.js';
-import { PARTITIONS, TOPIC } from './topic.js';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { Refusal, type Send } from '../../support/uniform-clients/kafka-requests.ts';
+import type { Register } from './books.ts';
+import type { ActorParts } from './producers.ts';
+import { PARTITIONS, TOPIC } from './topic.ts';
 
 const REJOIN: ReadonlySet<number> = new Set([
   ErrorCode.REBALANCE_IN_PROGRESS,

@@ -1,11 +1,11 @@
 /* Idempotent and transactional producers write to one topic, and a group reads it. */
-import { randomFrom } from '../../support/harness/random.js';
-import type { Actors } from '../ledgers/actors.js';
-import type { Ledger } from '../ledgers/ledger.js';
-import { Books, Register, type Entry, type Read } from './books.js';
-import { groupConsumer } from './consumers.js';
-import { idempotentProducer, transactionalProducer, type ActorParts } from './producers.js';
-import { PARTITIONS, Topic, TOPIC } from './topic.js';
+import { randomFrom } from '../../support/harness/random.ts';
+import type { Actors } from '../ledgers/actors.ts';
+import type { Ledger } from '../ledgers/ledger.ts';
+import { Books, Register, type Entry, type Read } from './books.ts';
+import { groupConsumer } from './consumers.ts';
+import { idempotentProducer, transactionalProducer, type ActorParts } from './producers.ts';
+import { PARTITIONS, Topic, TOPIC } from './topic.ts';
 
 /** Of the two clients of each kind, one follows Metadata and the other stays with any node. */
 const WAYS = ['direct', 'pinned'] as const;

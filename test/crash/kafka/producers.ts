@@ -1,10 +1,10 @@
-import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { Refusal } from '../../support/uniform-clients/kafka-requests.js';
-import type { Random } from '../../support/harness/random.js';
-import { Outcome } from '../ledgers/sends.js';
-import { recordId, Register, type Books } from './books.js';
-import { PARTITIONS, TOPIC, type Topic } from './topic.js';
+import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { Refusal } from '../../support/uniform-clients/kafka-requests.ts';
+import type { Random } from '../../support/harness/random.ts';
+import { Outcome } from '../ledgers/sends.ts';
+import { recordId, Register, type Books } from './books.ts';
+import { PARTITIONS, TOPIC, type Topic } from './topic.ts';
 
 /** As many as Kafka allows an idempotent producer. */
 const IN_FLIGHT_MAX = 5;

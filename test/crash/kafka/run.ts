@@ -1,9 +1,9 @@
 // Runs the Kafka ledger for any number of faults: `npm run fault -- kafka --faults 100 --seed 7 --partitions 4`.
 import { parseArgs } from 'node:util';
-import type { Fault } from '../../support/deployments/faults.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { runLedgers } from '../ledgers/ledger.js';
-import { kafkaLedger } from './ledger.js';
+import type { Fault } from '../../support/deployments/faults.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { runLedgers } from '../ledgers/ledger.ts';
+import { kafkaLedger } from './ledger.ts';
 
 const CLUSTER_FAULTS: Fault[] = [
   'kill-owner',

@@ -1,8 +1,8 @@
-import type { KafkaTarget } from '../../support/uniform-clients/kafka-cluster.js';
-import { requestsTo, type Send } from '../../support/uniform-clients/kafka-requests.js';
-import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.js';
-import { Reconnecting, type Actors } from '../ledgers/actors.js';
-import type { Read } from './books.js';
+import type { KafkaTarget } from '../../support/uniform-clients/kafka-cluster.ts';
+import { requestsTo, type Send } from '../../support/uniform-clients/kafka-requests.ts';
+import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.ts';
+import { Reconnecting, type Actors } from '../ledgers/actors.ts';
+import type { Read } from './books.ts';
 
 export const TOPIC = 'ledger';
 export const PARTITIONS = [0, 1, 2, 3];

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Endpoint, Protocol } from '../../support/uniform-clients/client.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { Patience, type Poll } from '../../support/harness/patience.js';
+import type { Client, Endpoint, Protocol } from '../../support/uniform-clients/client.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { Patience, type Poll } from '../../support/harness/patience.ts';
 
 /** The rounds that every actor must complete between two faults. */
 const ROUNDS = 3;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Books as KafkaBooks, recordId, Register, type Entry } from '../kafka/books.js';
-import { Books as ServiceBusBooks, type Held } from '../service-bus/books.js';
-import { Outcome, Sends } from './sends.js';
+import { Books as KafkaBooks, recordId, Register, type Entry } from '../kafka/books.ts';
+import { Books as ServiceBusBooks, type Held } from '../service-bus/books.ts';
+import { Outcome, Sends } from './sends.ts';
 
 describe('the sends of a ledger', () => {
   it('are owed by a backup only if they were confirmed before it began', () => {

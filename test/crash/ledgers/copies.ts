@@ -1,8 +1,8 @@
 /* Backups and exports of a deployment's store. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { programArguments } from '../../support/broker/process.js';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { programArguments } from '../../support/broker/process.ts';
 
 export const polymq = (args: readonly string[], env = {}) =>
   promisify(execFile)(process.execPath, [...programArguments(), ...args], { env });

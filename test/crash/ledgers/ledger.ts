@@ -3,14 +3,14 @@
  * brokers fail, and its books must then balance in the broker, in a backup and in an export.
  */
 import { join } from 'node:path';
-import { Cluster } from '../../support/deployments/cluster.js';
-import type { Deployment } from '../../support/deployments/deployment.js';
-import { suffer, type Fault } from '../../support/deployments/faults.js';
-import { SingleProcess } from '../../support/deployments/single-process.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { takeInternalErrors } from '../../support/harness/internal-errors.js';
-import { Actors } from './actors.js';
-import { backUp, transfer } from './copies.js';
+import { Cluster } from '../../support/deployments/cluster.ts';
+import type { Deployment } from '../../support/deployments/deployment.ts';
+import { suffer, type Fault } from '../../support/deployments/faults.ts';
+import { SingleProcess } from '../../support/deployments/single-process.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { takeInternalErrors } from '../../support/harness/internal-errors.ts';
+import { Actors } from './actors.ts';
+import { backUp, transfer } from './copies.ts';
 
 export interface Ledger {
   summary(): string;

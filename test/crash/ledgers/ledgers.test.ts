@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { clusterMissing } from '../../support/deployments/cluster.js';
-import type { Fault } from '../../support/deployments/faults.js';
-import { SCALE, scaled, scaledTimeout, seedOr } from '../../support/harness/switches.js';
-import { kafkaLedger } from '../kafka/ledger.js';
-import { mqttLedger } from '../mqtt/ledger.js';
-import { serviceBusLedger } from '../service-bus/ledger.js';
-import { runLedgers, type Plan } from './ledger.js';
+import { clusterMissing } from '../../support/deployments/cluster.ts';
+import type { Fault } from '../../support/deployments/faults.ts';
+import { SCALE, scaled, scaledTimeout, seedOr } from '../../support/harness/switches.ts';
+import { kafkaLedger } from '../kafka/ledger.ts';
+import { mqttLedger } from '../mqtt/ledger.ts';
+import { serviceBusLedger } from '../service-bus/ledger.ts';
+import { runLedgers, type Plan } from './ledger.ts';
 
 const seed = seedOr(1);
 const repeated = (times: number, ...faults: Fault[]): Fault[] =>

@@ -1,11 +1,11 @@
 import { expect } from 'vitest';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { sqsFifo } from '../../support/uniform-clients/sqs.js';
-import { Patience } from '../../support/harness/patience.js';
-import { Sends } from './sends.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { sqsFifo } from '../../support/uniform-clients/sqs.ts';
+import { Patience } from '../../support/harness/patience.ts';
+import { Sends } from './sends.ts';
 
 const KEYS = ['a', 'b', 'c'];
 

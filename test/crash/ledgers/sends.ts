@@ -1,5 +1,5 @@
-import { History } from '../../support/history/history.js';
-import { Transaction, type Arrival, type Fate, type Order } from '../../support/history/types.js';
+import { History } from '../../support/history/history.ts';
+import { Transaction, type Arrival, type Fate, type Order } from '../../support/history/types.ts';
 
 /** What the sender knows of one message, or of all messages of a transaction. */
 export class Outcome {

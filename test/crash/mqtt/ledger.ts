@@ -5,11 +5,11 @@ import {
   encodePublish,
   MqttConnection,
   resumingSession,
-} from '../../support/uniform-clients/mqtt-connection.js';
-import { persistent } from '../../support/uniform-clients/mqtt.js';
-import { History } from '../../support/history/history.js';
-import { ANSWER_MS, type Actors } from '../ledgers/actors.js';
-import type { Ledger } from '../ledgers/ledger.js';
+} from '../../support/uniform-clients/mqtt-connection.ts';
+import { persistent } from '../../support/uniform-clients/mqtt.ts';
+import { History } from '../../support/history/history.ts';
+import { ANSWER_MS, type Actors } from '../ledgers/actors.ts';
+import type { Ledger } from '../ledgers/ledger.ts';
 
 const WINDOW = 8;
 const MESSAGES_PER_ROUND = 24;

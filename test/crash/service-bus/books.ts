@@ -2,7 +2,7 @@
  * A teller handles an order in one transaction, which settles it, updates the session's
  * state and issues a receipt. So at any moment each order is in exactly one place: waiting, deferred or receipted.
  */
-import { Sends, type Sent } from '../ledgers/sends.js';
+import { Sends, type Sent } from '../ledgers/sends.ts';
 
 export const SESSIONS = ['a', 'b', 'c', 'd', 'e', 'f'];
 export const ORDERS = 'orders';

@@ -4,10 +4,10 @@ import {
   serviceBusTopic,
   toDelivery,
   type ServiceBusClient,
-} from '../../support/uniform-clients/service-bus.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { Reconnecting, type Actors } from '../ledgers/actors.js';
-import type { Ledger } from '../ledgers/ledger.js';
+} from '../../support/uniform-clients/service-bus.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { Reconnecting, type Actors } from '../ledgers/actors.ts';
+import type { Ledger } from '../ledgers/ledger.ts';
 import {
   Books,
   FIRST_STATE,
@@ -18,8 +18,8 @@ import {
   SESSIONS,
   type Holdings,
   type SessionState,
-} from './books.js';
-import { teller } from './teller.js';
+} from './books.ts';
+import { teller } from './teller.ts';
 
 const DAY_MS = 86_400_000;
 const PAGE = 1_000;

@@ -1,14 +1,14 @@
 /* Azure's JavaScript SDK has no transactions, so a teller sends the frames of the .NET SDK. */
 import { setImmediate } from 'node:timers/promises';
-import { ACCEPTED, type Outcome as Settlement } from '../../../src/transport/amqp10/delivery-state.js';
-import { as, NULL, of, type Fields, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
-import { decode, resultOf, text, WirePeer } from '../../clients/service-bus/wire-peer.js';
-import { Lifetime, openSocket } from '../../support/uniform-clients/parts.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { WireClient } from '../../support/protocol-helpers/amqp10-wire.js';
-import type { Random } from '../../support/harness/random.js';
-import type { Actors } from '../ledgers/actors.js';
-import { Outcome } from '../ledgers/sends.js';
+import { ACCEPTED, type Outcome as Settlement } from '../../../src/transport/amqp10/delivery-state.ts';
+import { as, NULL, of, type Fields, type FieldsInput } from '../../../src/transport/amqp10/types/value.ts';
+import { decode, resultOf, text, WirePeer } from '../../clients/service-bus/wire-peer.ts';
+import { Lifetime, openSocket } from '../../support/uniform-clients/parts.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { WireClient } from '../../support/protocol-helpers/amqp10-wire.ts';
+import type { Random } from '../../support/harness/random.ts';
+import type { Actors } from '../ledgers/actors.ts';
+import { Outcome } from '../ledgers/sends.ts';
 import {
   FIRST_STATE,
   ORDERS,
@@ -17,7 +17,7 @@ import {
   SESSIONS,
   type Books,
   type SessionState,
-} from './books.js';
+} from './books.ts';
 
 const TRANSACTIONS_PER_ROUND = 4;
 const SESSION_FILTER = 'com.microsoft:session-filter';

@@ -5,12 +5,12 @@ import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { natsIsAtLeast } from '../../support/cluster/nats-server.js';
-import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsServer, program } from '../../support/harness/foreign.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { natsIsAtLeast } from '../../support/cluster/nats-server.ts';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsServer, program } from '../../support/harness/foreign.ts';
 
 const HOSTS = ['mq-1.example.com', '192.0.2.2', '2001:db8::3'] as const;
 const deploy = join(import.meta.dirname, '../../../deploy');

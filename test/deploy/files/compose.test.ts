@@ -3,12 +3,12 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { partitionsFor } from '../../../src/cluster/partitions/counts.js';
-import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.js';
-import { ascending, deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsServer, program } from '../../support/harness/foreign.js';
-import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
+import { partitionsFor } from '../../../src/cluster/partitions/counts.ts';
+import { configuredEndpoints } from '../../../src/connectors/kafka/network/advertised.ts';
+import { ascending, deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsServer, program } from '../../support/harness/foreign.ts';
+import { asNewCluster } from '../../../src/app/cluster/new-cluster.ts';
 
 interface Service {
   readonly build?: string;

@@ -1,8 +1,8 @@
 // The values that `polymq import` makes of a KubemqCluster must fit the chart.
 import { expect, it } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { polymq, written } from '../../clients/import/rig.js';
-import { chartRenderer, helm, OPEN } from '../../support/deploy-files/chart.js';
+import { polymq, written } from '../../clients/import/rig.ts';
+import { chartRenderer, helm, OPEN } from '../../support/deploy-files/chart.ts';
 
 const { render } = chartRenderer(OPEN);
 

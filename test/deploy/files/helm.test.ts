@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { chartFiles } from '../../../scripts/chart-files.js';
-import { asNewCluster } from '../../../src/app/cluster/new-cluster.js';
-import { SETTINGS } from '../../../src/app/settings.js';
-import { VERSION } from '../../../src/app/version.js';
-import { chart, chartRenderer, helm, OPEN, type Named } from '../../support/deploy-files/chart.js';
-import { ascending, openPorts } from '../../support/deploy-files/deployed-settings.js';
+import { chartFiles } from '../../../scripts/chart-files.ts';
+import { asNewCluster } from '../../../src/app/cluster/new-cluster.ts';
+import { SETTINGS } from '../../../src/app/settings.ts';
+import { VERSION } from '../../../src/app/version.ts';
+import { chart, chartRenderer, helm, OPEN, type Named } from '../../support/deploy-files/chart.ts';
+import { ascending, openPorts } from '../../support/deploy-files/deployed-settings.ts';
 
 const CLUSTER = { mode: 'cluster', cluster: { nats: { url: 'nats-0.nats:4222,nats-1.nats:4222' } } };
 const TLS = { existingSecret: 'server-tls' };

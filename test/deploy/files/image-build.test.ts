@@ -4,14 +4,14 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { spawnDev } from '../../support/broker/dev.js';
-import { buildStages, type Image } from '../../support/deploy-files/dockerfile.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
-import { devStage, execForm, instruction, project } from './image-stages.js';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { spawnDev } from '../../support/broker/dev.ts';
+import { buildStages, type Image } from '../../support/deploy-files/dockerfile.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
+import { devStage, execForm, instruction, project } from './image-stages.ts';
 
 const BUILD_MS_MAX = 600_000;
 

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseStages, type Instruction } from '../../support/deploy-files/dockerfile.js';
+import { parseStages, type Instruction } from '../../support/deploy-files/dockerfile.ts';
 
 export const project = join(import.meta.dirname, '../../..');
 export const [buildStage = [], finalStage = [], devStage = [], ...laterStages] = parseStages(

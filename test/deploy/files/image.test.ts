@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.js';
-import { isIgnored } from '../../support/deploy-files/dockerfile.js';
-import { buildStage, execForm, finalStage, instruction, laterStages, project } from './image-stages.js';
+import { deployedConfig, openPorts } from '../../support/deploy-files/deployed-settings.ts';
+import { isIgnored } from '../../support/deploy-files/dockerfile.ts';
+import { buildStage, execForm, finalStage, instruction, laterStages, project } from './image-stages.ts';
 
 describe('the Dockerfile', () => {
   it('runs as a numeric user who is not root and owns the volume', () => {

@@ -2,20 +2,20 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
 import {
   byQueue,
   DASHBOARD_QUERIES,
   RULES,
   RULES_FILE,
   seriesOf,
-} from '../../support/deploy-files/monitoring.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { callDocumented } from '../../support/protocol-helpers/openapi.js';
-import { urlOf } from '../../support/broker/server.js';
+} from '../../support/deploy-files/monitoring.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { callDocumented } from '../../support/protocol-helpers/openapi.ts';
+import { urlOf } from '../../support/broker/server.ts';
 
 const promtool = program('promtool');
 

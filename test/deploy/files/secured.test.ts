@@ -4,18 +4,18 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
-import { codeOf } from '../../manual/blocks.js';
-import { parseStages } from '../../support/deploy-files/dockerfile.js';
-import { RULES_FILE } from '../../support/deploy-files/monitoring.js';
+import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
+import { codeOf } from '../../manual/blocks.ts';
+import { parseStages } from '../../support/deploy-files/dockerfile.ts';
+import { RULES_FILE } from '../../support/deploy-files/monitoring.ts';
 import {
   hasMachines,
   printedClientsCommand,
   PROJECT,
   TwoMachines,
   USER,
-} from '../../support/deploy-files/two-machines.js';
-import { program } from '../../support/harness/foreign.js';
+} from '../../support/deploy-files/two-machines.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const SECURE = 'secure etc --host mq.example.com';
 const DECLARED = {

@@ -1,10 +1,10 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { certificateExpiries } from '../../support/deploy-files/monitoring.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { certificateExpiries } from '../../support/deploy-files/monitoring.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
 
 it.skipIf(natsMissing !== undefined)(
   'a standby reports its certificates, and forwards the name that a Kafka client has dialled',

@@ -2,9 +2,9 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { EXIT } from '../../../src/app/cli/terminal/output.js';
-import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
-import { program } from '../../support/harness/foreign.js';
+import { EXIT } from '../../../src/app/cli/terminal/output.ts';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const folder = join(import.meta.dirname, '../../../deploy/systemd');
 const unitFile = join(folder, 'polymq.service');

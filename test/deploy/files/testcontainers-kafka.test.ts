@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { folderWith, spawnDev } from '../../support/broker/dev.js';
-import { programArguments } from '../../support/broker/process.js';
-import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { folderWith, spawnDev } from '../../support/broker/dev.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 const project = join(import.meta.dirname, '../../..');
 

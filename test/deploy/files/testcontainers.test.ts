@@ -3,10 +3,10 @@ import { chmodSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connect } from 'amqplib';
 import { describe, expect, it } from 'vitest';
-import { folderWith, spawnDev } from '../../support/broker/dev.js';
-import { program, pythonWithSdk } from '../../support/harness/foreign.js';
-import { PYTHON_SDKS } from '../../support/harness/sdks.js';
-import { programArguments } from '../../support/broker/process.js';
+import { folderWith, spawnDev } from '../../support/broker/dev.ts';
+import { program, pythonWithSdk } from '../../support/harness/foreign.ts';
+import { PYTHON_SDKS } from '../../support/harness/sdks.ts';
+import { programArguments } from '../../support/broker/process.ts';
 
 const deploy = join(import.meta.dirname, '../../../deploy/dev');
 

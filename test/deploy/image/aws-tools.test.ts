@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { folderWith, podman, startHealthy } from './podman.js';
-import { DEV_IMAGE } from './workspace.js';
+import { folderWith, podman, startHealthy } from './podman.ts';
+import { DEV_IMAGE } from './workspace.ts';
 
 const SCRIPTS = {
   'aws.sh': 'aws sqs create-queue --queue-name from-aws\n',

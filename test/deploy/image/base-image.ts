@@ -1,7 +1,7 @@
 // A stand-in for the `node:slim` image, so that the build needs no image registry: a minimal Debian 12 with this machine's Node.js and npm.
 import { cpSync, existsSync, mkdirSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { outputOf, run, WORKSPACE } from './workspace.js';
+import { outputOf, run, WORKSPACE } from './workspace.ts';
 
 const SUITE = 'bookworm';
 const PATH = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';

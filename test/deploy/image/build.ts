@@ -1,7 +1,7 @@
 // Builds both targets of the Dockerfile. scripts/test-image.ts runs this in its own mount namespace, with the machine's network.
 import { existsSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ensureBaseImage } from './base-image.js';
+import { ensureBaseImage } from './base-image.ts';
 import {
   containerLimits,
   DEV_IMAGE,
@@ -11,7 +11,7 @@ import {
   SCRATCH,
   SERVER_IMAGE,
   usePrivatePodman,
-} from './workspace.js';
+} from './workspace.ts';
 
 const AUTHORITIES = '/etc/build-authorities.pem';
 /** Layers of earlier builds speed up the next one, and are deleted after this time. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.js';
-import { podman, startHealthy } from './podman.js';
-import { DEV_IMAGE } from './workspace.js';
+import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.ts';
+import { podman, startHealthy } from './podman.ts';
+import { DEV_IMAGE } from './workspace.ts';
 
 describe('Kafka in the dev image, without variables', () => {
   it('tells the host and another container each an address that it can reach', async () => {

@@ -4,9 +4,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, it } from 'vitest';
-import { checksOf, filesOf, serviceUnder } from '../../support/deploy-files/migration-pages.js';
-import { folderWith, startHealthy } from './podman.js';
-import { DEV_IMAGE, PROJECT } from './workspace.js';
+import { checksOf, filesOf, serviceUnder } from '../../support/deploy-files/migration-pages.ts';
+import { folderWith, startHealthy } from './podman.ts';
+import { DEV_IMAGE, PROJECT } from './workspace.ts';
 
 const PAGES = join(PROJECT, 'docs/migrate');
 /** The image's AWS CLI, so that this machine needs none. */

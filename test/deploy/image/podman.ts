@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFailed, onTestFinished } from 'vitest';
-import { SCRATCH } from './workspace.js';
+import { SCRATCH } from './workspace.ts';
 
 /** Runs Podman and returns what it prints. Rejects unless it succeeds. */
 export async function podman(...args: readonly string[]): Promise<string> {

@@ -1,7 +1,7 @@
 // Runs the tests of this folder. scripts/test-image.ts runs this in its own mount and network namespaces, with Vitest's arguments.
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
-import { outputOf, PROJECT, run, usePrivatePodman } from './workspace.js';
+import { outputOf, PROJECT, run, usePrivatePodman } from './workspace.ts';
 
 // A tool that ignores its endpoint would call the real AWS, so there must be no way out.
 if (outputOf('ip', ['-oneline', 'route', 'show', 'default']) !== '')

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { podman, startHealthy } from './podman.js';
-import { SERVER_IMAGE } from './workspace.js';
+import { podman, startHealthy } from './podman.ts';
+import { SERVER_IMAGE } from './workspace.ts';
 
 describe('the default image', () => {
   it('serves the console without root, stops with code 0 and keeps a message in its volume', async () => {

@@ -9,10 +9,10 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { PubSub, type Message } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.js';
-import { serviceBusRoundTrip } from '../../support/protocol-helpers/service-bus.js';
-import { podman } from './podman.js';
-import { CLIENTS, DEV_IMAGE, JARS, SCRATCH } from './workspace.js';
+import { kafkaRoundTrip } from '../../support/protocol-helpers/kafka-round-trip.ts';
+import { serviceBusRoundTrip } from '../../support/protocol-helpers/service-bus.ts';
+import { podman } from './podman.ts';
+import { CLIENTS, DEV_IMAGE, JARS, SCRATCH } from './workspace.ts';
 
 interface Started {
   getConnectionUri(): string;

@@ -1,12 +1,12 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { buildArchive } from '../../../scripts/release/archive.js';
-import { stagePayload } from '../../../scripts/release/payload.js';
-import { VERSION } from '../../../scripts/release/stage.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { ARM64_NODE, emulatorScript } from '../../support/harness/foreign.js';
-import { dashboardScript, launch, run } from './project.js';
+import { buildArchive } from '../../../scripts/release/archive.ts';
+import { stagePayload } from '../../../scripts/release/payload.ts';
+import { VERSION } from '../../../scripts/release/stage.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { ARM64_NODE, emulatorScript } from '../../support/harness/foreign.ts';
+import { dashboardScript, launch, run } from './project.ts';
 
 /* scripts/test-arm64.ts runs this file under QEMU, and sets the variable. */
 const isEmulated = process.env['POLYMQ_TEST_ARM64'] === '1';

@@ -2,9 +2,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { testInstallation } from './installed.js';
-import { freshClone, root } from './project.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { testInstallation } from './installed.ts';
+import { freshClone, root } from './project.ts';
 
 /** The flags of the manual's command. */
 const GIT_FLAGS = /^npm install (.*?) git\+/m

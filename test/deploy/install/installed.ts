@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import { dashboardScript, demo, installInto, launch, run } from './project.js';
+import { dashboardScript, demo, installInto, launch, run } from './project.ts';
 
 /** A git install fetches the development dependencies and compiles. */
 export const INSTALL_MS_MAX = 600_000;

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { publint } from 'publint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectClient } from '../../support/protocol-helpers/mcp.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { INSTALL_MS_MAX, testInstallation } from './installed.js';
-import { freshClone, launch, root, run } from './project.js';
+import { connectClient } from '../../support/protocol-helpers/mcp.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { INSTALL_MS_MAX, testInstallation } from './installed.ts';
+import { freshClone, launch, root, run } from './project.ts';
 
 const folder = temporaryFolder();
 const clone = join(folder.path, 'clone');

@@ -1,7 +1,7 @@
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { loopbackEnvironment } from '../../support/broker/process.js';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
 
 export const root = join(import.meta.dirname, '../../..');
 
@@ -118,7 +118,7 @@ export async function launch(cwd: string, [command = '', ...args]: readonly stri
 /** Runs `npm run demo` against a broker and returns its output. */
 export async function demo(addresses: Addresses): Promise<string> {
   const port = (name: string): string | undefined => addresses[name]?.split(':').at(-1);
-  const { out } = await run(root, [process.execPath, '--no-warnings', '--import', 'tsx', 'scripts/demo.ts'], {
+  const { out } = await run(root, [process.execPath, '--no-warnings', 'scripts/demo.ts'], {
     POLYMQ_HOST: '127.0.0.1',
     API_PORT: port('api'),
     GRPC_PORT: port('native-grpc'),

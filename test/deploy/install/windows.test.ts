@@ -18,10 +18,10 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program, WINDOWS_NODE } from '../../support/harness/foreign.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
-import { dashboardScript, demo, readyAddresses, root, userEnvironment, type Addresses } from './project.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program, WINDOWS_NODE } from '../../support/harness/foreign.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
+import { dashboardScript, demo, readyAddresses, root, userEnvironment, type Addresses } from './project.ts';
 
 const START_MS_MAX = 120_000;
 const STORE = 'C:\\polymq data';

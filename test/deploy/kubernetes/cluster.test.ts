@@ -1,11 +1,11 @@
 // A cluster with the chart's NATS servers, under traffic, changed as docs/kubernetes.md says. Each test goes on from the one before.
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { expectBackupAndRestore } from './support/backups.js';
-import { Ledger } from './support/ledger.js';
-import { Namespace } from './support/namespace.js';
-import { OPEN, Release, WITH_NATS } from './support/release.js';
-import { eventually, WAIT_SECONDS } from './support/target.js';
-import { expectGrowth } from './support/volumes.js';
+import { expectBackupAndRestore } from './support/backups.ts';
+import { Ledger } from './support/ledger.ts';
+import { Namespace } from './support/namespace.ts';
+import { OPEN, Release, WITH_NATS } from './support/release.ts';
+import { eventually, WAIT_SECONDS } from './support/target.ts';
+import { expectGrowth } from './support/volumes.ts';
 
 const VALUES = { ...WITH_NATS, ...OPEN, config: { log: { level: 'info' } } };
 

@@ -1,11 +1,11 @@
 // One release under traffic. Each test goes on from the one before.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { expectBackupAndRestore } from './support/backups.js';
-import { Ledger } from './support/ledger.js';
-import { Namespace } from './support/namespace.js';
-import { OPEN, previousChart, Release } from './support/release.js';
-import { TARGET } from './support/target.js';
-import { expectGrowth } from './support/volumes.js';
+import { expectBackupAndRestore } from './support/backups.ts';
+import { Ledger } from './support/ledger.ts';
+import { Namespace } from './support/namespace.ts';
+import { OPEN, previousChart, Release } from './support/release.ts';
+import { TARGET } from './support/target.ts';
+import { expectGrowth } from './support/volumes.ts';
 
 const RELEASED_VALUES = {
   config: { connectors: { aws: { queues: [{ name: 'declared' }] } } },

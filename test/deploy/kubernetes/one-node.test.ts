@@ -4,14 +4,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { execFileSync } from 'node:child_process';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { produceInside } from './support/inside.js';
-import { expectEveryProtocol } from './support/ledger.js';
-import { Namespace } from './support/namespace.js';
-import { OPEN, Release } from './support/release.js';
-import { eventually, nodeAddress, PROJECT } from './support/target.js';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { produceInside } from './support/inside.ts';
+import { expectEveryProtocol } from './support/ledger.ts';
+import { Namespace } from './support/namespace.ts';
+import { OPEN, Release } from './support/release.ts';
+import { eventually, nodeAddress, PROJECT } from './support/target.ts';
 
 const NODE_PORT = { type: 'NodePort' };
 

@@ -2,11 +2,11 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { codeOf } from '../../manual/blocks.js';
-import { Ledger } from './support/ledger.js';
-import { Namespace } from './support/namespace.js';
-import { OPEN, previousChart, Release, SMALL } from './support/release.js';
-import { eventually, PROJECT, TARGET } from './support/target.js';
+import { codeOf } from '../../manual/blocks.ts';
+import { Ledger } from './support/ledger.ts';
+import { Namespace } from './support/namespace.ts';
+import { OPEN, previousChart, Release, SMALL } from './support/release.ts';
+import { eventually, PROJECT, TARGET } from './support/target.ts';
 
 const { natsChart, natsImage, previousImage } = TARGET;
 const VALUES = {

@@ -1,15 +1,15 @@
 // A secured release, used as docs/kubernetes.md says.
 import { get } from 'node:https';
 import { describe, expect, it } from 'vitest';
-import { codeOf } from '../../manual/blocks.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { checkKedaExample } from '../../support/kubernetes/keda.js';
-import { checkTopologyExample } from '../../support/kubernetes/topology-operator.js';
-import { produceInside } from './support/inside.js';
-import { expectEveryProtocol } from './support/ledger.js';
-import { Namespace } from './support/namespace.js';
-import { Release, SMALL, WITH_NATS } from './support/release.js';
-import { CHART, eventually, imageValues, nodeAddress, TARGET } from './support/target.js';
+import { codeOf } from '../../manual/blocks.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { checkKedaExample } from '../../support/kubernetes/keda.ts';
+import { checkTopologyExample } from '../../support/kubernetes/topology-operator.ts';
+import { produceInside } from './support/inside.ts';
+import { expectEveryProtocol } from './support/ledger.ts';
+import { Namespace } from './support/namespace.ts';
+import { Release, SMALL, WITH_NATS } from './support/release.ts';
+import { CHART, eventually, imageValues, nodeAddress, TARGET } from './support/target.ts';
 
 const SECRETS = ['admin', 'metrics', 'nats', 'ca', 'tls'].map((part) => `polymq-${part}`);
 

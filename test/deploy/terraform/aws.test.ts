@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { ListTopicsCommand } from '@aws-sdk/client-sns';
 import { DeleteQueueCommand, ListQueuesCommand } from '@aws-sdk/client-sqs';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { TERRAFORM_PROVIDERS } from '../../support/harness/switches.js';
-import { CREDENTIALS, startAwsServer } from '../../clients/aws/aws-server.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { TERRAFORM_PROVIDERS } from '../../support/harness/switches.ts';
+import { CREDENTIALS, startAwsServer } from '../../clients/aws/aws-server.ts';
 
 /** A folder of providers as Terraform mirrors them, with `hashicorp/aws` in it: its registry may not be in reach. */
 const mirror = TERRAFORM_PROVIDERS;

@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { cpSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { startServer } from '../../support/broker/server.js';
-import { TERRAFORM_PROVIDERS } from '../../support/harness/switches.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { TERRAFORM_PROVIDERS } from '../../support/harness/switches.ts';
 
 /** The folder of a `terraform-provider-google` built from its source: Terraform's own registry may not be in reach. */
 const provider = TERRAFORM_PROVIDERS;

@@ -1,18 +1,18 @@
 /* AMQP 0-9-1, AMQP 1.0 and STOMP, which reach the same queues and exchanges. */
 import rhea from 'rhea';
-import { amqp, decode as decodeAmqpMessage, type AmqpDelivery } from '../../support/uniform-clients/amqp.js';
-import type { Peer } from '../../support/uniform-clients/amqp10-peer.js';
-import { amqp10 } from '../../support/uniform-clients/amqp10.js';
-import type { Consumer, Delivery, Client as RigClient } from '../../support/uniform-clients/client.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import { Violation, type Received } from '../compare.js';
-import { bridgeKey } from '../model/kinds/mqtt.js';
-import { kindName } from '../model/model.js';
-import type { Message, Resource } from '../script.js';
-import type { World } from '../world/world.js';
-import { answer, type Client, type Receiving } from './client.js';
-import { decode, encode, fromRheaValue } from './messages.js';
-import { ALL, takeFromLog, translate } from './translate.js';
+import { amqp, decode as decodeAmqpMessage, type AmqpDelivery } from '../../support/uniform-clients/amqp.ts';
+import type { Peer } from '../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10 } from '../../support/uniform-clients/amqp10.ts';
+import type { Consumer, Delivery, Client as RigClient } from '../../support/uniform-clients/client.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import { Violation, type Received } from '../compare.ts';
+import { bridgeKey } from '../model/kinds/mqtt.ts';
+import { kindName } from '../model/model.ts';
+import type { Message, Resource } from '../script.ts';
+import type { World } from '../world/world.ts';
+import { answer, type Client, type Receiving } from './client.ts';
+import { decode, encode, fromRheaValue } from './messages.ts';
+import { ALL, takeFromLog, translate } from './translate.ts';
 
 const CONSUMER_TIMEOUT_MS = 100;
 

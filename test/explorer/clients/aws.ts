@@ -1,13 +1,13 @@
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { arn, awsName } from '../model/kinds/aws.js';
-import { kindName, type Model } from '../model/model.js';
-import { fromBytes, MINUTE_MS, toBytes, type Message, type Resource } from '../script.js';
-import type { World } from '../world/world.js';
-import { oneByOne, type Client } from './client.js';
-import { decodeWithKey, encode, fromTypedValue } from './messages.js';
-import { translate } from './translate.js';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { arn, awsName } from '../model/kinds/aws.ts';
+import { kindName, type Model } from '../model/model.ts';
+import { fromBytes, MINUTE_MS, toBytes, type Message, type Resource } from '../script.ts';
+import type { World } from '../world/world.ts';
+import { oneByOne, type Client } from './client.ts';
+import { decodeWithKey, encode, fromTypedValue } from './messages.ts';
+import { translate } from './translate.ts';
 
 const nameOf = (name: string, model: Model): string => awsName(model.get(name));
 

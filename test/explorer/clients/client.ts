@@ -1,6 +1,6 @@
-import type { Received } from '../compare.js';
-import type { Message, Outcome, Resource, Send } from '../script.js';
-import type { World } from '../world/world.js';
+import type { Received } from '../compare.ts';
+import type { Message, Outcome, Resource, Send } from '../script.ts';
+import type { World } from '../world/world.ts';
 
 /** True for a confirmed message, and otherwise the reason. */
 export type Answer = true | string;

@@ -1,13 +1,13 @@
-import { mqtt, mqttWs } from '../../support/uniform-clients/mqtt.js';
-import type { ClientName } from '../script.js';
-import { amqp10Client, amqpClient, stompClient } from './amqp.js';
-import { eventBridgeClient, snsClient, sqsClient, webhookClient } from './aws.js';
-import type { Client } from './client.js';
-import { kafkaClient } from './kafka.js';
-import { mqttClient } from './mqtt.js';
-import { adminClient, nativeClient } from './native.js';
-import { pubSubClient } from './pubsub.js';
-import { serviceBusClient, serviceBusJmsClient } from './service-bus.js';
+import { mqtt, mqttWs } from '../../support/uniform-clients/mqtt.ts';
+import type { ClientName } from '../script.ts';
+import { amqp10Client, amqpClient, stompClient } from './amqp.ts';
+import { eventBridgeClient, snsClient, sqsClient, webhookClient } from './aws.ts';
+import type { Client } from './client.ts';
+import { kafkaClient } from './kafka.ts';
+import { mqttClient } from './mqtt.ts';
+import { adminClient, nativeClient } from './native.ts';
+import { pubSubClient } from './pubsub.ts';
+import { serviceBusClient, serviceBusJmsClient } from './service-bus.ts';
 
 export const CLIENTS: Readonly<Record<ClientName, Client>> = {
   sqs: sqsClient,

@@ -1,15 +1,15 @@
 /* A member of a share group. kafkajs has no share consumer, so this sends Kafka's requests itself. */
 import { randomUUID } from 'node:crypto';
-import { splitBatches, readBatchHeader } from '../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords, type KafkaRecord } from '../../../src/connectors/kafka/wire/batch/records.js';
-import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { toDelivery, type KafkaDelivery } from '../../support/uniform-clients/kafka-cluster.js';
-import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { setGroup } from '../../support/kafka/share-member.js';
-import { Violation } from '../compare.js';
-import type { World } from '../world/world.js';
+import { splitBatches, readBatchHeader } from '../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords, type KafkaRecord } from '../../../src/connectors/kafka/wire/batch/records.ts';
+import { errorName } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { toDelivery, type KafkaDelivery } from '../../support/uniform-clients/kafka-cluster.ts';
+import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup } from '../../support/kafka/share-member.ts';
+import { Violation } from '../compare.ts';
+import type { World } from '../world/world.ts';
 
 /** By Kafka's number. */
 const ACKNOWLEDGE_TYPES = ['gap', 'accept', 'release', 'reject', 'renew'] as const;

@@ -1,9 +1,9 @@
 import kafkajs from 'kafkajs';
-import type { KafkaCluster, KafkaDelivery } from '../../support/uniform-clients/kafka-cluster.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { defined } from '../../support/uniform-clients/parts.js';
-import { Violation, type Received } from '../compare.js';
-import { TIMES } from '../model/kinds/kafka-times.js';
+import type { KafkaCluster, KafkaDelivery } from '../../support/uniform-clients/kafka-cluster.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { defined } from '../../support/uniform-clients/parts.ts';
+import { Violation, type Received } from '../compare.ts';
+import { TIMES } from '../model/kinds/kafka-times.ts';
 import {
   fromBytes,
   outcomeOf,
@@ -12,12 +12,12 @@ import {
   type Outcome,
   type Resource,
   type Step,
-} from '../script.js';
-import type { World } from '../world/world.js';
-import { oneByOne, together, type Client, type Receiving } from './client.js';
-import { kafkaWire, ShareConsumer, type AcknowledgeType } from './kafka-share.js';
-import { decode, encode } from './messages.js';
-import { translate } from './translate.js';
+} from '../script.ts';
+import type { World } from '../world/world.ts';
+import { oneByOne, together, type Client, type Receiving } from './client.ts';
+import { kafkaWire, ShareConsumer, type AcknowledgeType } from './kafka-share.ts';
+import { decode, encode } from './messages.ts';
+import { translate } from './translate.ts';
 
 const { MemberAssignment, MemberMetadata } = kafkajs.AssignerProtocol;
 const SESSION_MS = 120_000;

@@ -1,9 +1,9 @@
 /* Converts between the messages of a script and those of the rig's clients. */
 import { isUtf8 } from 'node:buffer';
 import rhea from 'rhea';
-import type { Delivery, Message as RigMessage } from '../../support/uniform-clients/client.js';
-import type { Received } from '../compare.js';
-import { fromBytes, MINUTE_MS, PROPERTIES, toBytes, type Attribute, type Message } from '../script.js';
+import type { Delivery, Message as RigMessage } from '../../support/uniform-clients/client.ts';
+import type { Received } from '../compare.ts';
+import { fromBytes, MINUTE_MS, PROPERTIES, toBytes, type Attribute, type Message } from '../script.ts';
 
 /** The first bytes of a decimal128 with the exponent 0, as IEEE 754 and as Microsoft's library write it. */
 const DECIMAL_HEADS = { decimal: '3040', 'dotnet-decimal': '0c40' };

@@ -1,12 +1,12 @@
-import { encodePublish } from '../../support/uniform-clients/mqtt-connection.js';
-import { mqtt } from '../../support/uniform-clients/mqtt.js';
-import { mqttFilter, mqttTopic } from '../model/kinds/mqtt.js';
-import { kindName } from '../model/model.js';
-import type { Received } from '../compare.js';
-import type { World } from '../world/world.js';
-import { answer, type Client } from './client.js';
-import { decode, encode } from './messages.js';
-import { ALL, translate } from './translate.js';
+import { encodePublish } from '../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt } from '../../support/uniform-clients/mqtt.ts';
+import { mqttFilter, mqttTopic } from '../model/kinds/mqtt.ts';
+import { kindName } from '../model/model.ts';
+import type { Received } from '../compare.ts';
+import type { World } from '../world/world.ts';
+import { answer, type Client } from './client.ts';
+import { decode, encode } from './messages.ts';
+import { ALL, translate } from './translate.ts';
 
 export function mqttClient(protocol: typeof mqtt): Client {
   const plain = translate({

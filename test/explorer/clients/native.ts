@@ -1,11 +1,11 @@
-import type { Delivery } from '../../support/uniform-clients/client.js';
-import { eventsStore, native } from '../../support/uniform-clients/native.js';
-import { mapValues } from '../../support/uniform-clients/parts.js';
-import type { Received } from '../compare.js';
-import { fromBytes, toBytes } from '../script.js';
-import { oneByOne, type Client } from './client.js';
-import { decode, encode } from './messages.js';
-import { takeFromLog, translate } from './translate.js';
+import type { Delivery } from '../../support/uniform-clients/client.ts';
+import { eventsStore, native } from '../../support/uniform-clients/native.ts';
+import { mapValues } from '../../support/uniform-clients/parts.ts';
+import type { Received } from '../compare.ts';
+import { fromBytes, toBytes } from '../script.ts';
+import { oneByOne, type Client } from './client.ts';
+import { decode, encode } from './messages.ts';
+import { takeFromLog, translate } from './translate.ts';
 
 /** Through an alias, the headers of an AMQP message are in its metadata. */
 function decodeNative(delivery: Delivery): Received {

@@ -1,10 +1,10 @@
-import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
-import type { Step } from '../script.js';
-import { bearerHeaders } from '../variations/start.js';
-import type { World } from '../world/world.js';
-import type { Client } from './client.js';
-import { decodeWithKey } from './messages.js';
-import { ALL, translate } from './translate.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.ts';
+import type { Step } from '../script.ts';
+import { bearerHeaders } from '../variations/start.ts';
+import type { World } from '../world/world.ts';
+import type { Client } from './client.ts';
+import { decodeWithKey } from './messages.ts';
+import { ALL, translate } from './translate.ts';
 
 const pulling = translate({ protocol: pubSub, decode: decodeWithKey });
 /** A stream ends only with its client, so that client is not shared. */

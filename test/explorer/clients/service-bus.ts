@@ -1,12 +1,12 @@
-import type { Delivery } from '../../support/uniform-clients/client.js';
-import { connectJms } from '../../support/uniform-clients/jms.js';
-import { serviceBus, toDelivery, type ServiceBusClient } from '../../support/uniform-clients/service-bus.js';
-import { Violation } from '../compare.js';
-import type { Model } from '../model/model.js';
-import { selectNothing } from './amqp.js';
-import type { Client } from './client.js';
-import { decodeWithKey, fromRheaValue } from './messages.js';
-import { translate } from './translate.js';
+import type { Delivery } from '../../support/uniform-clients/client.ts';
+import { connectJms } from '../../support/uniform-clients/jms.ts';
+import { serviceBus, toDelivery, type ServiceBusClient } from '../../support/uniform-clients/service-bus.ts';
+import { Violation } from '../compare.ts';
+import type { Model } from '../model/model.ts';
+import { selectNothing } from './amqp.ts';
+import type { Client } from './client.ts';
+import { decodeWithKey, fromRheaValue } from './messages.ts';
+import { translate } from './translate.ts';
 
 const jms = { connect: connectJms };
 

@@ -5,9 +5,9 @@ import type {
   Delivery,
   Message as RigMessage,
   Transaction,
-} from '../../support/uniform-clients/client.js';
-import type { Received } from '../compare.js';
-import type { Model } from '../model/model.js';
+} from '../../support/uniform-clients/client.ts';
+import type { Received } from '../compare.ts';
+import type { Model } from '../model/model.ts';
 import {
   MINUTE_MS,
   outcomeOf,
@@ -15,10 +15,10 @@ import {
   type Message,
   type Outcome,
   type Resource,
-} from '../script.js';
-import type { Connector, World } from '../world/world.js';
-import { answer, together, type Answer, type Receiving, type Sending } from './client.js';
-import { decode, encode } from './messages.js';
+} from '../script.ts';
+import type { Connector, World } from '../world/world.ts';
+import { answer, together, type Answer, type Receiving, type Sending } from './client.ts';
+import { decode, encode } from './messages.ts';
 
 /** More than a script ever puts into one queue. */
 export const ALL = 1000;

@@ -1,8 +1,8 @@
 /* The options of RabbitMQ's resources and channels that the model does not have. */
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { isSince } from '../model/rabbitmq.js';
-import { declare, holds } from './amqp.js';
-import { bodies, check, fields, messages, setting, words, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { isSince } from '../model/rabbitmq.ts';
+import { declare, holds } from './amqp.ts';
+import { bodies, check, fields, messages, setting, words, type Conversation, type Talk } from './talk.ts';
 
 const LOCAL = { 'src-uri': 'amqp://', 'dest-uri': 'amqp://', 'reconnect-delay': 0.05 };
 

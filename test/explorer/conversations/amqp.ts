@@ -1,6 +1,6 @@
 import type { Options } from 'amqplib';
-import { amqp, type AmqpClient, type AmqpDelivery } from '../../support/uniform-clients/amqp.js';
-import { check, messages, words, refuses, type Conversation, type Talk } from './talk.js';
+import { amqp, type AmqpClient, type AmqpDelivery } from '../../support/uniform-clients/amqp.ts';
+import { check, messages, words, refuses, type Conversation, type Talk } from './talk.ts';
 
 export async function declare(
   t: Talk,

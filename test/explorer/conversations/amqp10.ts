@@ -1,11 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { encode, type Amqp10Delivery } from '../../support/uniform-clients/amqp10-peer.js';
-import { amqp10, amqp10Anonymous } from '../../support/uniform-clients/amqp10.js';
-import { isSince } from '../model/rabbitmq.js';
-import { declare, holds } from './amqp.js';
-import { check, messages, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { encode, type Amqp10Delivery } from '../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10, amqp10Anonymous } from '../../support/uniform-clients/amqp10.ts';
+import { isSince } from '../model/rabbitmq.ts';
+import { declare, holds } from './amqp.ts';
+import { check, messages, type Conversation, type Talk } from './talk.ts';
 
 async function outcomes(t: Talk): Promise<void> {
   const old = await t.world.connect(amqp);

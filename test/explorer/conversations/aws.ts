@@ -1,9 +1,9 @@
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { MINUTE_MS } from '../script.js';
-import { check, messages, setting, type Conversation, type Talk } from './talk.js';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { MINUTE_MS } from '../script.ts';
+import { check, messages, setting, type Conversation, type Talk } from './talk.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 

@@ -1,13 +1,13 @@
 /* What needs a broker with other settings: namespaces, users and functions. */
 import { SQS } from '@aws-sdk/client-sqs';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
-import { openAws } from '../../support/uniform-clients/aws.js';
-import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { MINUTE_MS } from '../script.js';
-import { check, fields, messages, refuses, setting, words, type Conversation, type Talk } from './talk.js';
+import { openAws } from '../../support/uniform-clients/aws.ts';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { MINUTE_MS } from '../script.ts';
+import { check, fields, messages, refuses, setting, words, type Conversation, type Talk } from './talk.ts';
 
 const PAST = 'at(2020-01-01T00:00:00)';
 const FAILURES = 1000;

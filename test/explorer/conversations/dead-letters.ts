@@ -1,15 +1,15 @@
 /* What a dead letter says about its past, and which answers of an endpoint make one. */
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { confirmSubscription } from '../clients/aws.js';
-import { MINUTE_MS } from '../script.js';
-import { declare, holds } from './amqp.js';
-import { check, contains, messages, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { confirmSubscription } from '../clients/aws.ts';
+import { MINUTE_MS } from '../script.ts';
+import { declare, holds } from './amqp.ts';
+import { check, contains, messages, type Conversation, type Talk } from './talk.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 

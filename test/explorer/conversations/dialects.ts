@@ -1,17 +1,17 @@
 /* The further ways into a connector: REST, Query requests, CloudEvents, older versions and other dialects. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { encode } from '../../support/uniform-clients/amqp10-peer.js';
-import { amqp10 } from '../../support/uniform-clients/amqp10.js';
-import { mqtt } from '../../support/uniform-clients/mqtt.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { MINUTE_MS } from '../script.js';
-import { holds } from './amqp.js';
-import { consume } from './native.js';
-import { check, contains, messages, words, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { encode } from '../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10 } from '../../support/uniform-clients/amqp10.ts';
+import { mqtt } from '../../support/uniform-clients/mqtt.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { MINUTE_MS } from '../script.ts';
+import { holds } from './amqp.ts';
+import { consume } from './native.ts';
+import { check, contains, messages, words, type Conversation, type Talk } from './talk.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 

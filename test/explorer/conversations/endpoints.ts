@@ -1,11 +1,11 @@
 /* What an HTTP endpoint gets beside the message: tokens, signatures and a pace. */
 import { createPublicKey, verify, type JsonWebKey } from 'node:crypto';
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import { confirmSubscription } from '../clients/aws.js';
-import { check, fields, messages, setting, words, type Conversation, type Talk } from './talk.js';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import { confirmSubscription } from '../clients/aws.ts';
+import { check, fields, messages, setting, words, type Conversation, type Talk } from './talk.ts';
 
 const download = async (t: Talk, listener: string, path: string): Promise<string> =>
   (await fetch(`http://127.0.0.1:${t.world.broker.port(listener)}${path}`)).text();

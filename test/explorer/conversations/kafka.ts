@@ -1,6 +1,6 @@
 import kafkajs from 'kafkajs';
-import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
-import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.ts';
+import { kafka, type KafkaClient } from '../../support/uniform-clients/kafka.ts';
 import {
   bodies,
   check,
@@ -11,7 +11,7 @@ import {
   setting,
   type Conversation,
   type Talk,
-} from './talk.js';
+} from './talk.ts';
 
 async function interleavedTransactions(t: Talk): Promise<void> {
   const client = await t.world.connect(kafka);

@@ -1,7 +1,7 @@
-import type { MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
-import { MINUTE_MS } from '../script.js';
-import { bodies, check, words, messages, type Conversation, type Talk } from './talk.js';
+import type { MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.ts';
+import { MINUTE_MS } from '../script.ts';
+import { bodies, check, words, messages, type Conversation, type Talk } from './talk.ts';
 
 /** Each filter with the topics of `TOPICS` that it matches. */
 const FILTERS = {

@@ -1,9 +1,9 @@
-import type { Client, Consumer } from '../../support/uniform-clients/client.js';
-import { eventsStore, native } from '../../support/uniform-clients/native.js';
-import { Downstream } from '../../support/protocol-helpers/native-shapes.js';
-import { countQueues } from '../invariants.js';
-import { MINUTE_MS } from '../script.js';
-import { check, messages, words, type Conversation, type Talk } from './talk.js';
+import type { Client, Consumer } from '../../support/uniform-clients/client.ts';
+import { eventsStore, native } from '../../support/uniform-clients/native.ts';
+import { Downstream } from '../../support/protocol-helpers/native-shapes.ts';
+import { countQueues } from '../invariants.ts';
+import { MINUTE_MS } from '../script.ts';
+import { check, messages, words, type Conversation, type Talk } from './talk.ts';
 
 const START = { first: 2, last: 3, sequence: 4, time: 5, secondsAgo: 6 };
 const STREAM = { receive: 1, ack: 2, reject: 3, extend: 4, resend: 5, modify: 6 };

@@ -1,8 +1,8 @@
 /* The operators of SNS's filter policies and EventBridge's patterns, each with values that just match and just miss. */
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { sns } from '../../support/uniform-clients/sns.js';
-import type { Conversation, Talk } from './talk.js';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { sns } from '../../support/uniform-clients/sns.ts';
+import type { Conversation, Talk } from './talk.ts';
 
 type Row = readonly [rule: object, hits: readonly unknown[], misses: readonly unknown[]];
 

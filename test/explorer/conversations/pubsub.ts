@@ -1,6 +1,6 @@
-import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
-import { MINUTE_MS } from '../script.js';
-import { messages, check, fields, refuses, setting, type Conversation, type Talk } from './talk.js';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.ts';
+import { MINUTE_MS } from '../script.ts';
+import { messages, check, fields, refuses, setting, type Conversation, type Talk } from './talk.ts';
 
 const FILTERS = {
   'attributes.v != "ab"': 'abc cab empty none',

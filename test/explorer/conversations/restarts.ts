@@ -1,20 +1,20 @@
 /* State that the model does not have must pass a kill and a clean restart too. */
 import { generate, type Packet } from 'mqtt-packet';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { encodePublish, type MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { MINUTE_MS } from '../script.js';
-import { holds } from './amqp.js';
-import { idempotentProducer } from './kafka.js';
-import { gets, MANUAL } from './service-bus.js';
-import { tell, type Story } from './stories.js';
-import { check, messages, refuses, words, type Conversation, type Talk } from './talk.js';
-import { longQueue } from './volume.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { encodePublish, type MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { MINUTE_MS } from '../script.ts';
+import { holds } from './amqp.ts';
+import { idempotentProducer } from './kafka.ts';
+import { gets, MANUAL } from './service-bus.ts';
+import { tell, type Story } from './stories.ts';
+import { check, messages, refuses, words, type Conversation, type Talk } from './talk.ts';
+import { longQueue } from './volume.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 

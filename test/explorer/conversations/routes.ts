@@ -1,13 +1,13 @@
 import { createHash } from 'node:crypto';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { holds } from './amqp.js';
-import { consume } from './native.js';
-import { bodies, check, words, contains, messages, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { holds } from './amqp.ts';
+import { consume } from './native.ts';
+import { bodies, check, words, contains, messages, type Conversation, type Talk } from './talk.ts';
 
 /** Returns the channel of its dead letters. */
 async function route(t: Talk, suffix: string, definition: object): Promise<string> {

@@ -1,9 +1,9 @@
 /* The times at which schedules fire, and the ranges that replays cover. */
-import { arnOf } from '../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../support/uniform-clients/eventbridge.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { DAY_MINUTES, MINUTE_MS } from '../script.js';
-import { words, type Conversation, type Talk } from './talk.js';
+import { arnOf } from '../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../support/uniform-clients/eventbridge.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { DAY_MINUTES, MINUTE_MS } from '../script.ts';
+import { words, type Conversation, type Talk } from './talk.ts';
 
 const DAY_MS = DAY_MINUTES * MINUTE_MS;
 

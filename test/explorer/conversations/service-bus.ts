@@ -1,7 +1,7 @@
 import type { ServiceBusReceivedMessage, ServiceBusReceiver } from '@azure/service-bus';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { MINUTE_MS } from '../script.js';
-import { check, words, fields, refuses, setting, type Conversation, type Talk } from './talk.js';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { MINUTE_MS } from '../script.ts';
+import { check, words, fields, refuses, setting, type Conversation, type Talk } from './talk.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 export const MANUAL = { maxAutoLockRenewalDurationInMs: 0 };

@@ -1,8 +1,8 @@
 /* The settings of Kafka's groups that the model does not have. */
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { configureGroup, deleteGroup, kafkaWire, ShareConsumer } from '../clients/kafka-share.js';
-import { MINUTE_MS } from '../script.js';
-import { bodies, check, fields, messages, refuses, setting, type Conversation, type Talk } from './talk.js';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { configureGroup, deleteGroup, kafkaWire, ShareConsumer } from '../clients/kafka-share.ts';
+import { MINUTE_MS } from '../script.ts';
+import { bodies, check, fields, messages, refuses, setting, type Conversation, type Talk } from './talk.ts';
 
 const HEARTBEAT_MS = 20;
 const LOCKS_MAX = 100;

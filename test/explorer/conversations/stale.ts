@@ -2,16 +2,16 @@
  * A handle, a lock or an epoch that has been replaced must no longer have any effect. Only the handle of a standard SQS queue still changes
  * the visibility timeout, as on AWS.
  */
-import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { MINUTE_MS } from '../script.js';
-import { consume } from './native.js';
-import { gets, MANUAL } from './service-bus.js';
-import { check, messages, refuses, type Conversation, type Talk } from './talk.js';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { MINUTE_MS } from '../script.ts';
+import { consume } from './native.ts';
+import { gets, MANUAL } from './service-bus.ts';
+import { check, messages, refuses, type Conversation, type Talk } from './talk.ts';
 
 const leaseMs = 5 * MINUTE_MS;
 

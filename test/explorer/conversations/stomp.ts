@@ -1,10 +1,10 @@
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import type { Delivery } from '../../support/uniform-clients/client.js';
-import { Inbox } from '../../support/uniform-clients/parts.js';
-import { openStomp } from '../../support/uniform-clients/stomp-session.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import { holds } from './amqp.js';
-import { check, messages, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import type { Delivery } from '../../support/uniform-clients/client.ts';
+import { Inbox } from '../../support/uniform-clients/parts.ts';
+import { openStomp } from '../../support/uniform-clients/stomp-session.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import { holds } from './amqp.ts';
+import { check, messages, type Conversation, type Talk } from './talk.ts';
 
 async function open(t: Talk) {
   return t.world.connect({

@@ -1,7 +1,7 @@
 /* Stories are conversations that share the restarts of a broker of their own. That broker is removed, so they need not clean up. */
-import { Violation } from '../compare.js';
-import { toViolation } from '../invariants.js';
-import { Talk } from './talk.js';
+import { Violation } from '../compare.ts';
+import { toViolation } from '../invariants.ts';
+import { Talk } from './talk.ts';
 
 /**
  * At its first `yield`, the state passes through the journal's replay and then a checkpoint. At the second, a replay

@@ -1,12 +1,12 @@
 /* What all conversations use. To show that a message does not come, they wait for a later one. */
 import { inspect, isDeepStrictEqual } from 'node:util';
-import type { Client, Consumer, Delivery, Message } from '../../support/uniform-clients/client.js';
-import { Violation } from '../compare.js';
-import { optionsOf } from '../fields/paths.js';
-import { countQueues } from '../invariants.js';
-import { MINUTE_MS, type Setup } from '../script.js';
-import type { Request } from '../world/servers.js';
-import type { World } from '../world/world.js';
+import type { Client, Consumer, Delivery, Message } from '../../support/uniform-clients/client.ts';
+import { Violation } from '../compare.ts';
+import { optionsOf } from '../fields/paths.ts';
+import { countQueues } from '../invariants.ts';
+import { MINUTE_MS, type Setup } from '../script.ts';
+import type { Request } from '../world/servers.ts';
+import type { World } from '../world/world.ts';
 
 export type Conversation = ((talk: Talk) => Promise<void>) & { readonly sets?: readonly string[] };
 

@@ -1,9 +1,9 @@
 /* What differs between the versions of RabbitMQ for a consumer that stays connected. It follows the version of the script's broker. */
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { startIdleConsumer } from '../clients/amqp.js';
-import { isSince } from '../model/rabbitmq.js';
-import { MINUTE_MS } from '../script.js';
-import { messages, refuses, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { startIdleConsumer } from '../clients/amqp.ts';
+import { isSince } from '../model/rabbitmq.ts';
+import { MINUTE_MS } from '../script.ts';
+import { messages, refuses, type Conversation, type Talk } from './talk.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 

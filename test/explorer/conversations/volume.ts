@@ -1,14 +1,14 @@
 /* Enough messages to fill the memory, the pages of a log's index, a route's batch and a chunk of the message table. */
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import type { Client, Consumer, Delivery } from '../../support/uniform-clients/client.js';
-import { requestsTo } from '../../support/uniform-clients/kafka-requests.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.js';
-import { Violation } from '../compare.js';
-import { declare, holds } from './amqp.js';
-import { tell, type Story } from './stories.js';
-import { check, messages, type Conversation, type Talk } from './talk.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import type { Client, Consumer, Delivery } from '../../support/uniform-clients/client.ts';
+import { requestsTo } from '../../support/uniform-clients/kafka-requests.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../support/uniform-clients/pubsub.ts';
+import { Violation } from '../compare.ts';
+import { declare, holds } from './amqp.ts';
+import { tell, type Story } from './stories.ts';
+import { check, messages, type Conversation, type Talk } from './talk.ts';
 
 /** Indexes then move into pages at 1,820 events, and keep at most 227 of them in memory. */
 const MEMORY_BYTES = 512 * 1024;

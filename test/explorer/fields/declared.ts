@@ -1,20 +1,20 @@
 /* Every option that the product declares, as `kind path.of.field` or `setting VARIABLE`. The model reads none of this code. */
-import { settingsSchema } from '../../../src/app/settings.js';
-import { DELAYED_RETRY_KEYS } from '../../../src/connectors/amqp/mapping/delayed-retry.js';
-import { EFFECTIVE } from '../../../src/connectors/amqp/mapping/ignored-settings.js';
-import { KEYS as SHOVEL_KEYS } from '../../../src/connectors/amqp/shovels/plan.js';
-import { SUBSCRIPTION_FORM, TOPIC_FORM } from '../../../src/connectors/gcp/declared/schema.js';
-import { GROUP_SETTINGS } from '../../../src/connectors/kafka/groups/group-settings.js';
-import { TOPIC_SETTINGS } from '../../../src/connectors/kafka/topics/topic-settings.js';
+import { settingsSchema } from '../../../src/app/settings.ts';
+import { DELAYED_RETRY_KEYS } from '../../../src/connectors/amqp/mapping/delayed-retry.ts';
+import { EFFECTIVE } from '../../../src/connectors/amqp/mapping/ignored-settings.ts';
+import { KEYS as SHOVEL_KEYS } from '../../../src/connectors/amqp/shovels/plan.ts';
+import { SUBSCRIPTION_FORM, TOPIC_FORM } from '../../../src/connectors/gcp/declared/schema.ts';
+import { GROUP_SETTINGS } from '../../../src/connectors/kafka/groups/group-settings.ts';
+import { TOPIC_SETTINGS } from '../../../src/connectors/kafka/topics/topic-settings.ts';
 import {
   PROPERTY_NAMES,
   type AttributeType,
   type PortableMessage,
-} from '../../../src/connectors/kit/portable/message.js';
-import type { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
-import type { StoredMessage } from '../../../src/core/message.js';
-import { formOf, type Form } from '../../../src/input/files/form.js';
-import { settingsOf } from '../../../src/ops/config/setting.js';
+} from '../../../src/connectors/kit/portable/message.ts';
+import type { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
+import type { StoredMessage } from '../../../src/core/message.ts';
+import { formOf, type Form } from '../../../src/input/files/form.ts';
+import { settingsOf } from '../../../src/ops/config/setting.ts';
 
 const SETTINGS = settingsOf(settingsSchema);
 const BY_KEY = new Map(SETTINGS.map(({ key, environment }) => [`setting ${key}`, `setting ${environment}`]));

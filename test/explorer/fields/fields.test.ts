@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { Explorer } from '../explorer.js';
-import { hasRestarts } from '../generate/compose.js';
-import { SHAPES } from '../generate/shapes/index.js';
-import { declaredOptions } from './declared.js';
-import { generatedOptions } from './generated.js';
-import { EXEMPT } from './left-out.js';
+import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { Explorer } from '../explorer.ts';
+import { hasRestarts } from '../generate/compose.ts';
+import { SHAPES } from '../generate/shapes/index.ts';
+import { declaredOptions } from './declared.ts';
+import { generatedOptions } from './generated.ts';
+import { EXEMPT } from './left-out.ts';
 
 /** The sample has as many seeds as there are shapes, and then grows until it has every option. */
 const SCRIPTS_MAX = 1_500;

@@ -1,14 +1,14 @@
 /* The options that a script sets, under the names of `declared.ts`. */
-import { findConversation } from '../conversations/index.js';
-import { KINDS } from '../model/kinds/index.js';
-import { Model } from '../model/model.js';
-import { predict } from '../model/steps.js';
-import { PROPERTIES, type Message, type Resource, type Script, type Send, type Step } from '../script.js';
-import { ALL_VARIATIONS } from '../variations/table.js';
-import { environmentOf } from '../world/broker.js';
-import { apiKind } from '../world/resources.js';
-import { withVariableName } from './declared.js';
-import { optionsOf } from './paths.js';
+import { findConversation } from '../conversations/index.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { Model } from '../model/model.ts';
+import { predict } from '../model/steps.ts';
+import { PROPERTIES, type Message, type Resource, type Script, type Send, type Step } from '../script.ts';
+import { ALL_VARIATIONS } from '../variations/table.ts';
+import { environmentOf } from '../world/broker.ts';
+import { apiKind } from '../world/resources.ts';
+import { withVariableName } from './declared.ts';
+import { optionsOf } from './paths.ts';
 
 const TYPES: Readonly<Record<string, string>> = {
   int: 'integer',

@@ -1,5 +1,5 @@
 /* The broker's settings that no script sets, by reason. Each is named in full, so that a new setting is in no list. */
-import { fields } from '../conversations/talk.js';
+import { fields } from '../conversations/talk.ts';
 
 const settings = (prefix: string, names: string): string[] => fields(`setting ${prefix}`, names);
 const of = (connector: string, names: string): string[] => settings(`CONNECTORS_${connector}_`, names);

@@ -1,6 +1,6 @@
 /* The options that no script sets, by reason. */
-import { fields } from '../conversations/talk.js';
-import { EXEMPT_SETTINGS } from './left-out-settings.js';
+import { fields } from '../conversations/talk.ts';
+import { EXEMPT_SETTINGS } from './left-out-settings.ts';
 
 /** These never decide whether, when, where or in what form a message arrives. */
 export const EXEMPT: Readonly<Record<string, readonly string[]>> = {

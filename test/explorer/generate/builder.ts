@@ -1,11 +1,11 @@
 import type { Random } from 'fast-check';
-import { ABILITIES } from '../model/abilities.js';
-import { assume, Undetermined } from '../model/copy.js';
-import { KINDS } from '../model/kinds/index.js';
-import type { Dice, Kind, Model } from '../model/model.js';
-import type { Message, Outcome, Resource, Send, Settings, Step } from '../script.js';
-import { generateMessage } from './messages.js';
-import type { Plan } from './plan.js';
+import { ABILITIES } from '../model/abilities.ts';
+import { assume, Undetermined } from '../model/copy.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import type { Dice, Kind, Model } from '../model/model.ts';
+import type { Message, Outcome, Resource, Send, Settings, Step } from '../script.ts';
+import { generateMessage } from './messages.ts';
+import type { Plan } from './plan.ts';
 
 const RESOURCES_MAX = 14;
 const NESTING_MAX = 3;

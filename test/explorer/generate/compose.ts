@@ -1,13 +1,13 @@
 /* Makes a script from shapes. A restart costs as much as a hundred other steps, so several systems share each one. */
 import type { Random } from 'fast-check';
-import type { KnownFault } from '../known-faults.js';
-import { kindName } from '../model/model.js';
-import type { Script, Setup, Step } from '../script.js';
-import { Builder, type Counters } from './builder.js';
-import { finish, readAll } from './exercise.js';
-import { Plan } from './plan.js';
-import { drawBusy } from './shapes/races.js';
-import { SHAPES, type Shape } from './shapes/index.js';
+import type { KnownFault } from '../known-faults.ts';
+import { kindName } from '../model/model.ts';
+import type { Script, Setup, Step } from '../script.ts';
+import { Builder, type Counters } from './builder.ts';
+import { finish, readAll } from './exercise.ts';
+import { Plan } from './plan.ts';
+import { drawBusy } from './shapes/races.ts';
+import { SHAPES, type Shape } from './shapes/index.ts';
 
 /** The last of each so many seeds has restarts. The others have one system each. */
 const SEEDS_PER_ROUND = 12;

@@ -1,8 +1,8 @@
 /* Steps that leave nothing to chance, for the shape `states`. */
-import type { ClientName, Message, Outcome, Settings } from '../script.js';
-import type { Builder } from './builder.js';
-import { entryOf, ordinary } from './exercise.js';
-import { parentFor } from './shapes/applications.js';
+import type { ClientName, Message, Outcome, Settings } from '../script.ts';
+import type { Builder } from './builder.ts';
+import { entryOf, ordinary } from './exercise.ts';
+import { parentFor } from './shapes/applications.ts';
 
 /** It builds its state until the first `yield`, where the broker may restart. The clock jumps at each later one. */
 export type System = Generator<undefined, void>;

@@ -1,11 +1,11 @@
 /* Uses a system so that each of its settings makes a difference to what a client receives. */
-import { ABILITIES } from '../model/abilities.js';
-import { assume } from '../model/copy.js';
-import { isShareGroup } from '../model/kinds/kafka-share.js';
-import { kindName } from '../model/model.js';
-import type { Message, Outcome, Resource, Step } from '../script.js';
-import type { Builder } from './builder.js';
-import { generateSpecialStep } from './steps.js';
+import { ABILITIES } from '../model/abilities.ts';
+import { assume } from '../model/copy.ts';
+import { isShareGroup } from '../model/kinds/kafka-share.ts';
+import { kindName } from '../model/model.ts';
+import type { Message, Outcome, Resource, Step } from '../script.ts';
+import type { Builder } from './builder.ts';
+import { generateSpecialStep } from './steps.ts';
 
 /** The outcomes after which a message comes again. */
 export const RETURNS: readonly Outcome[] = ['release', 'expire', 'close', 'cut', 'ack-rollback'];

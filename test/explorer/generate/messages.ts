@@ -1,8 +1,8 @@
-import { ABILITIES } from '../model/abilities.js';
-import { FIELDS, OVERHEAD_BYTES_MAX } from '../model/copy.js';
-import { COLOURS, SIZES, TOTALS } from '../model/filters.js';
-import { TIMES } from '../model/kinds/kafka-times.js';
-import { DURATIONS, kindName, type Dice, type Kind } from '../model/model.js';
+import { ABILITIES } from '../model/abilities.ts';
+import { FIELDS, OVERHEAD_BYTES_MAX } from '../model/copy.ts';
+import { COLOURS, SIZES, TOTALS } from '../model/filters.ts';
+import { TIMES } from '../model/kinds/kafka-times.ts';
+import { DURATIONS, kindName, type Dice, type Kind } from '../model/model.ts';
 import {
   fromBytes,
   type Attribute,
@@ -11,7 +11,7 @@ import {
   type Message,
   type Property,
   type Resource,
-} from '../script.js';
+} from '../script.ts';
 
 export interface Addressed {
   readonly via: ClientName;

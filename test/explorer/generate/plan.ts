@@ -1,10 +1,10 @@
-import type { KnownFault } from '../known-faults.js';
-import { assume, Undetermined } from '../model/copy.js';
-import { KINDS } from '../model/kinds/index.js';
-import { Model } from '../model/model.js';
-import { isTightQueue, TIGHT_MQTT_MESSAGES } from '../model/routes/room.js';
-import { predict } from '../model/steps.js';
-import type { Setup, Step } from '../script.js';
+import type { KnownFault } from '../known-faults.ts';
+import { assume, Undetermined } from '../model/copy.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { Model } from '../model/model.ts';
+import { isTightQueue, TIGHT_MQTT_MESSAGES } from '../model/routes/room.ts';
+import { predict } from '../model/steps.ts';
+import type { Setup, Step } from '../script.ts';
 
 const MINUTES_MAX = 3 * 24 * 60;
 

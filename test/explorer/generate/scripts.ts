@@ -1,10 +1,10 @@
 import { Arbitrary, Value, type Random } from 'fast-check';
-import { shorter, withoutOneField } from '../../support/harness/scripts.js';
-import type { KnownFault } from '../known-faults.js';
-import { VERSION_SETTING } from '../model/rabbitmq.js';
-import type { Message, Script, Send, Step } from '../script.js';
-import { compose } from './compose.js';
-import { Plan } from './plan.js';
+import { shorter, withoutOneField } from '../../support/harness/scripts.ts';
+import type { KnownFault } from '../known-faults.ts';
+import { VERSION_SETTING } from '../model/rabbitmq.ts';
+import type { Message, Script, Send, Step } from '../script.ts';
+import { compose } from './compose.ts';
+import { Plan } from './plan.ts';
 
 /** Neighbouring seeds agree on the broker's settings, so that they can share one. */
 export const SEEDS_PER_SETUP = 24;

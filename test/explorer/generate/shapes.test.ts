@@ -1,18 +1,18 @@
 /* The model leaves out the steps that it cannot predict, so a shape could become empty without anybody noticing. */
 import * as fc from 'fast-check';
 import { beforeAll, expect, it } from 'vitest';
-import { findAttribute, type Copy } from '../model/copy.js';
-import { KINDS } from '../model/kinds/index.js';
-import { kindName, Model } from '../model/model.js';
-import { fillOf } from '../model/quota.js';
-import { isExpired } from '../model/rabbitmq.js';
-import { BYTE_ORDER_MARK } from '../model/routes/filter.js';
-import { predict } from '../model/steps.js';
-import type { ClientName, Script, Step } from '../script.js';
-import { GENERATED_KINDS } from './builder.js';
-import { hasRestarts } from './compose.js';
-import { Scripts } from './scripts.js';
-import { SHAPES } from './shapes/index.js';
+import { findAttribute, type Copy } from '../model/copy.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { kindName, Model } from '../model/model.ts';
+import { fillOf } from '../model/quota.ts';
+import { isExpired } from '../model/rabbitmq.ts';
+import { BYTE_ORDER_MARK } from '../model/routes/filter.ts';
+import { predict } from '../model/steps.ts';
+import type { ClientName, Script, Step } from '../script.ts';
+import { GENERATED_KINDS } from './builder.ts';
+import { hasRestarts } from './compose.ts';
+import { Scripts } from './scripts.ts';
+import { SHAPES } from './shapes/index.ts';
 
 const CYCLES = 4;
 

@@ -1,7 +1,7 @@
 /* Random steps that only some kinds have. */
-import { ABILITIES } from '../model/abilities.js';
-import { kindName, type Dice, type Model } from '../model/model.js';
-import type { Resource, Step } from '../script.js';
+import { ABILITIES } from '../model/abilities.ts';
+import { kindName, type Dice, type Model } from '../model/model.ts';
+import type { Resource, Step } from '../script.ts';
 
 const GROUPS = ['g1', 'g1', 'g2'];
 

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { programError, runNode, type Workspace } from './processes.js';
-import { ROOT, type Mistake } from './sets.js';
+import { programError, runNode, type Workspace } from './processes.ts';
+import { ROOT, type Mistake } from './sets.ts';
 
 /** Compiles the checkout once for all builds. Returns the folder of the modules. */
 export async function compileModules(workspace: Workspace): Promise<string> {

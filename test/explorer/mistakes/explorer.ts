@@ -1,15 +1,7 @@
 // Runs the explorer through its command line, and reads what it prints.
-import { programError, runNode, type Output, type Workspace } from './processes.js';
+import { programError, runNode, type Output, type Workspace } from './processes.ts';
 
-const COMMAND = [
-  '--import',
-  'tsx',
-  'test/explorer/run.ts',
-  '--shrink-seconds',
-  '0',
-  '--patience-seconds',
-  '10',
-];
+const COMMAND = ['test/explorer/run.ts', '--shrink-seconds', '0', '--patience-seconds', '10'];
 const TOTAL = /^(\d+) passed, (\d+) failed/;
 const FAILURE = /^Seed (\d+): ([^:]+:.*)/;
 const REPLAY = /To run it again, add: --replay (.+)/;

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { ROOT } from './sets.js';
+import { ROOT } from './sets.ts';
 
 /** How long a program may take beyond the time that it was given. */
 const OVERTIME_MS_MAX = 5 * 60_000;

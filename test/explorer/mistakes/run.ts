@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { build, compileModules } from './builds.js';
-import { explore, passes } from './explorer.js';
-import type { Workspace } from './processes.js';
-import { readSet, type Mistake } from './sets.js';
+import { build, compileModules } from './builds.ts';
+import { explore, passes } from './explorer.ts';
+import type { Workspace } from './processes.ts';
+import { readSet, type Mistake } from './sets.ts';
 
 const CAUGHT_PERCENT_MIN = 80;
 const MINUTES_MAX = 24 * 60;

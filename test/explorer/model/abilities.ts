@@ -1,4 +1,4 @@
-import type { AttributeType, ClientName, Ending, Outcome, Property, Protocol } from '../script.js';
+import type { AttributeType, ClientName, Ending, Outcome, Property, Protocol } from '../script.ts';
 
 /** What a client can express. */
 export interface Abilities {

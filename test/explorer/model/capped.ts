@@ -1,6 +1,6 @@
 /* The storage quota of the scripts, and what it covers. */
-import { toBytes, type Message, type Resource, type Setup } from '../script.js';
-import { assume, MIB } from './copy.js';
+import { toBytes, type Message, type Resource, type Setup } from '../script.ts';
+import { assume, MIB } from './copy.ts';
 
 /** The quota covers the resources whose names begin with this. */
 export const CAPPED = 'capped_';

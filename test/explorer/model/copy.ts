@@ -7,10 +7,10 @@ import {
   type Optional,
   type Property,
   type Protocol,
-} from '../script.js';
-import type { Filter } from '../options.js';
-import type { Visit } from './arrivals.js';
-import { FILTERS } from './filters.js';
+} from '../script.ts';
+import type { Filter } from '../options.ts';
+import type { Visit } from './arrivals.ts';
+import { FILTERS } from './filters.ts';
 
 /** JSON that the broker has put around a body: SNS's notification, an event, or the detail that stands for text or bytes. */
 export type Envelope = 'notification' | 'event' | 'text' | 'bytes';

@@ -1,6 +1,6 @@
 /* Each filter's meaning, and its text in the languages that can express it. */
-import type { Filter } from '../options.js';
-import type { Message } from '../script.js';
+import type { Filter } from '../options.ts';
+import type { Message } from '../script.ts';
 
 interface Fields {
   readonly colour?: string | undefined;

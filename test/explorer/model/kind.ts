@@ -1,5 +1,5 @@
-import type { ClientName, Protocol, Resource, Settings } from '../script.js';
-import type { Copy, Death } from './copy.js';
+import type { ClientName, Protocol, Resource, Settings } from '../script.ts';
+import type { Copy, Death } from './copy.ts';
 
 export const REFERENCES = ['from', 'to', 'deadLetter'] as const;
 type Reference = (typeof REFERENCES)[number];

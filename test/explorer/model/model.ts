@@ -1,8 +1,8 @@
-import type { Resource, Setup } from '../script.js';
-import { asDeadLetter, assume, unordered, type Copy, type Death } from './copy.js';
-import { Arrivals } from './arrivals.js';
-import { assumeCountable, isCapped } from './capped.js';
-import { REFERENCES, type DiceOf, type KindOf } from './kind.js';
+import type { Resource, Setup } from '../script.ts';
+import { asDeadLetter, assume, unordered, type Copy, type Death } from './copy.ts';
+import { Arrivals } from './arrivals.ts';
+import { assumeCountable, isCapped } from './capped.ts';
+import { REFERENCES, type DiceOf, type KindOf } from './kind.ts';
 
 export type Dice = DiceOf<Model>;
 export type Kind = KindOf<Model>;

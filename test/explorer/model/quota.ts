@@ -2,10 +2,10 @@
  * A storage quota, as docs/reference/quota-details.md describes it. The stored size of a message is not documented, so the model knows only bounds. Large
  * messages in native queues fill the quota, and all other messages together are too few and too small to make a difference.
  */
-import { toBytes, type Resource } from '../script.js';
-import { isCapped, QUOTA } from './capped.js';
-import { assume } from './copy.js';
-import { kindName, type Model } from './model.js';
+import { toBytes, type Resource } from '../script.ts';
+import { isCapped, QUOTA } from './capped.ts';
+import { assume } from './copy.ts';
+import { kindName, type Model } from './model.ts';
 
 /** With its attributes, envelopes and framing, in both a Pub/Sub topic and its subscription. */
 const SMALL_MESSAGE_BYTES_MAX = 4096;

@@ -1,7 +1,7 @@
 /* Where the versions of RabbitMQ differ for a message, as "Choose a version of RabbitMQ" in docs/reference/amqp.md says. */
-import type { ClientName, Outcome, Resource } from '../script.js';
-import { assume, precedes, through, unordered, type Copy } from './copy.js';
-import { kindName, type Model } from './model.js';
+import type { ClientName, Outcome, Resource } from '../script.ts';
+import { assume, precedes, through, unordered, type Copy } from './copy.ts';
+import { kindName, type Model } from './model.ts';
 
 export const VERSION_SETTING = 'CONNECTORS_AMQP_RABBITMQ_VERSION';
 

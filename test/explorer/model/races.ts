@@ -1,7 +1,7 @@
 /* A race leaves nothing behind, so the model only says when it has a single right result: no message is lost. */
-import { PUBLISH_WAYS, type Busy, type Retirement, type Traffic } from '../race-script.js';
-import { assume } from './copy.js';
-import type { Model } from './model.js';
+import { PUBLISH_WAYS, type Busy, type Retirement, type Traffic } from '../race-script.ts';
+import { assume } from './copy.ts';
+import type { Model } from './model.ts';
 
 /** A policy for all names would apply to the race's queues. */
 const hasPolicy = (model: Model): boolean => model.all('amqp-policy').length > 0;

@@ -9,13 +9,13 @@ import {
   type Outcome,
   type Resource,
   type Step,
-} from '../script.js';
-import { ABILITIES } from './abilities.js';
-import { assume, firstOf, MIB, unordered, type Copy } from './copy.js';
-import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.js';
-import { groupOf, isOverLimit } from './kinds/amqp.js';
-import { DEFAULT_SHARE_DELIVERIES, hasStarted, isShareGroup, startReading } from './kinds/kafka-share.js';
-import { kindName, type Model } from './model.js';
+} from '../script.ts';
+import { ABILITIES } from './abilities.ts';
+import { assume, firstOf, MIB, unordered, type Copy } from './copy.ts';
+import { RETRY_MINUTES_MAX } from './kinds/amqp-definitions.ts';
+import { groupOf, isOverLimit } from './kinds/amqp.ts';
+import { DEFAULT_SHARE_DELIVERIES, hasStarted, isShareGroup, startReading } from './kinds/kafka-share.ts';
+import { kindName, type Model } from './model.ts';
 import {
   deliveryLimitOf,
   expireAtHead,
@@ -23,8 +23,8 @@ import {
   isExpired,
   isReturn,
   requeued,
-} from './rabbitmq.js';
-import { deliveredTo } from './views.js';
+} from './rabbitmq.ts';
+import { deliveredTo } from './views.ts';
 
 const LEASE_MINUTES = 5;
 /** The shortest default retention, which is that of SQS. */

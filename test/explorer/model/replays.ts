@@ -1,7 +1,7 @@
 /* The steps that read messages again: Kafka's groups, seeks, replays and redrives. */
-import type { Resource, Step } from '../script.js';
-import { assume, firstOf, through, unordered, type Copy } from './copy.js';
-import { kindName, type Model } from './model.js';
+import type { Resource, Step } from '../script.ts';
+import { assume, firstOf, through, unordered, type Copy } from './copy.ts';
+import { kindName, type Model } from './model.ts';
 
 function setOffsets(model: Model, topic: Resource, group: string, isBehind: (copy: Copy) => boolean): void {
   model.notes(topic).set(group, []);

@@ -1,18 +1,18 @@
 /* What each step does to the model. */
 import { isDeepStrictEqual } from 'node:util';
-import { isTransaction, type Resource, type Send, type Step, type StepName } from '../script.js';
-import { ABILITIES } from './abilities.js';
-import { assume, exceeds, MIB, type Copy } from './copy.js';
-import { REFERENCES } from './kind.js';
-import { kindName, type Model } from './model.js';
-import { interruptMembers } from './kinds/kafka-share.js';
-import { isRefusedByQuota } from './quota.js';
-import { assumeBusy, assumeRetirement } from './races.js';
-import { advance, blocksGroup, comeToRest, receive } from './receiving.js';
-import { consume, redrive, seek, snapshot } from './replays.js';
-import { seenBy } from './views.js';
-import { drain, drainingClient } from './routes/drain.js';
-import { backlogHolder, REGISTRY } from './routes/move.js';
+import { isTransaction, type Resource, type Send, type Step, type StepName } from '../script.ts';
+import { ABILITIES } from './abilities.ts';
+import { assume, exceeds, MIB, type Copy } from './copy.ts';
+import { REFERENCES } from './kind.ts';
+import { kindName, type Model } from './model.ts';
+import { interruptMembers } from './kinds/kafka-share.ts';
+import { isRefusedByQuota } from './quota.ts';
+import { assumeBusy, assumeRetirement } from './races.ts';
+import { advance, blocksGroup, comeToRest, receive } from './receiving.ts';
+import { consume, redrive, seek, snapshot } from './replays.ts';
+import { seenBy } from './views.ts';
+import { drain, drainingClient } from './routes/drain.ts';
+import { backlogHolder, REGISTRY } from './routes/move.ts';
 
 /** What the client of a step must see. */
 export interface Prediction {

@@ -1,8 +1,8 @@
 /* What a client sees of a stored message. */
-import type { Attribute, ClientName, Resource } from '../script.js';
-import { ABILITIES } from './abilities.js';
-import { viewAs, type Copy, type Death } from './copy.js';
-import { kindName } from './model.js';
+import type { Attribute, ClientName, Resource } from '../script.ts';
+import { ABILITIES } from './abilities.ts';
+import { viewAs, type Copy, type Death } from './copy.ts';
+import { kindName } from './model.ts';
 
 /** SQS shows ten tags of another protocol, of which that protocol's own fields take some. */
 const ALIAS_ATTRIBUTES_MAX = 2;

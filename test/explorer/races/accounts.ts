@@ -1,9 +1,9 @@
 /* Records a race's messages in the rig's `History`, which gives the verdict. */
-import type { Client, Consumer, Message } from '../../support/uniform-clients/client.js';
-import type { History } from '../../support/history/history.js';
-import { Violation } from '../compare.js';
-import { countQueues } from '../invariants.js';
-import type { World } from '../world/world.js';
+import type { Client, Consumer, Message } from '../../support/uniform-clients/client.ts';
+import type { History } from '../../support/history/history.ts';
+import { Violation } from '../compare.ts';
+import { countQueues } from '../invariants.ts';
+import type { World } from '../world/world.ts';
 
 const TAKE_MAX = 500;
 

@@ -2,16 +2,16 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { generate } from 'mqtt-packet';
 import type { EventContext } from 'rhea';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { encode, Peer } from '../../support/uniform-clients/amqp10-peer.js';
-import type { Endpoint, Protocol } from '../../support/uniform-clients/client.js';
-import { encodePublish, MqttConnection } from '../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
-import { Lifetime } from '../../support/uniform-clients/parts.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { openStomp } from '../../support/uniform-clients/stomp-session.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import type { RelayClient } from '../race-script.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { encode, Peer } from '../../support/uniform-clients/amqp10-peer.ts';
+import type { Endpoint, Protocol } from '../../support/uniform-clients/client.ts';
+import { encodePublish, MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.ts';
+import { Lifetime } from '../../support/uniform-clients/parts.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { openStomp } from '../../support/uniform-clients/stomp-session.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import type { RelayClient } from '../race-script.ts';
 
 export interface RelayConnection {
   readonly lifetime: Lifetime;

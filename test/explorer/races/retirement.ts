@@ -1,13 +1,13 @@
 /* Deletes AMQP queues while messages are on their way to them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Channel } from 'amqplib';
-import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.js';
-import { History } from '../../support/history/history.js';
-import { Violation } from '../compare.js';
-import type { Retirement } from '../race-script.js';
-import type { World } from '../world/world.js';
-import { conclude, isAtRest } from './accounts.js';
-import { WAYS, type Scene, type Send } from './ways.js';
+import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.ts';
+import { History } from '../../support/history/history.ts';
+import { Violation } from '../compare.ts';
+import type { Retirement } from '../race-script.ts';
+import type { World } from '../world/world.ts';
+import { conclude, isAtRest } from './accounts.ts';
+import { WAYS, type Scene, type Send } from './ways.ts';
 
 /** Of each way and queue. With `if-empty`, a queue that never stops getting messages might never be deleted. */
 const MESSAGES_MAX = 4;

@@ -1,25 +1,25 @@
 /* Clients that are busy while the broker stops. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../support/uniform-clients/amqp10.js';
-import type { Protocol } from '../../support/uniform-clients/client.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../support/uniform-clients/amqp10.ts';
+import type { Protocol } from '../../support/uniform-clients/client.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
 import type {
   MqttConnection,
   MqttDelivery,
   MqttOptions,
-} from '../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../support/uniform-clients/mqtt.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { pubSub } from '../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../support/uniform-clients/sqs.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import { History } from '../../support/history/history.js';
-import type { Relay, Sender, Traffic, Worker } from '../race-script.js';
-import type { World } from '../world/world.js';
-import { collect, consumeAll, sendRecorded } from './accounts.js';
-import { RELAY_KINDS, type RelayConnection } from './relay-clients.js';
+} from '../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, persistent } from '../../support/uniform-clients/mqtt.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { pubSub } from '../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import { History } from '../../support/history/history.ts';
+import type { Relay, Sender, Traffic, Worker } from '../race-script.ts';
+import type { World } from '../world/world.ts';
+import { collect, consumeAll, sendRecorded } from './accounts.ts';
+import { RELAY_KINDS, type RelayConnection } from './relay-clients.ts';
 
 const SENDER_PROTOCOLS: Readonly<Record<Sender['via'], Protocol>> = {
   sqs,

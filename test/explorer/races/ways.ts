@@ -1,13 +1,13 @@
 /* The ways in which a message can be under way to an AMQP queue. */
 import type { Message, Options } from 'amqplib';
-import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../support/uniform-clients/amqp10.js';
-import type { Protocol } from '../../support/uniform-clients/client.js';
-import { stomp } from '../../support/uniform-clients/stomp.js';
-import type { History } from '../../support/history/history.js';
-import type { Way } from '../race-script.js';
-import type { World } from '../world/world.js';
-import { sendRecorded } from './accounts.js';
+import { amqp, type AmqpClient } from '../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../support/uniform-clients/amqp10.ts';
+import type { Protocol } from '../../support/uniform-clients/client.ts';
+import { stomp } from '../../support/uniform-clients/stomp.ts';
+import type { History } from '../../support/history/history.ts';
+import type { Way } from '../race-script.ts';
+import type { World } from '../world/world.ts';
+import { sendRecorded } from './accounts.ts';
 
 const SHORT_DELAY_MS = 2;
 /** Long enough to confirm a message and bind its exchange, as a rule. */

@@ -1,6 +1,6 @@
-import { kindName } from '../model/model.js';
-import { editResource } from '../world/resources.js';
-import type { World } from '../world/world.js';
+import { kindName } from '../model/model.ts';
+import { editResource } from '../world/resources.ts';
+import type { World } from '../world/world.ts';
 
 /** Gives a resource the settings that were withheld, and has the logs read again. */
 export async function applySettings(world: World, name: string): Promise<void> {

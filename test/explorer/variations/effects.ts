@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { rowOf, type Variation } from './table.js';
+import { rowOf, type Variation } from './table.ts';
 
 /** Few scripts may give a variation nothing to work on, but not this many. */
 const IDLE_SCRIPTS_MAX = 50;

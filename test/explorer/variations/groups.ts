@@ -1,11 +1,11 @@
 /* Finds the AMQP queues to which groups with distinct keys must make no difference. docs/reference/message-groups.md has the exceptions. */
-import { findAttribute, type Copy } from '../model/copy.js';
-import { KINDS } from '../model/kinds/index.js';
-import { Model } from '../model/model.js';
-import { predict } from '../model/steps.js';
-import type { Resource, Setup } from '../script.js';
-import { addGroupKeys, type IsPredictable, type Steps } from './messages.js';
-import { GROUP_HEADER } from './table.js';
+import { findAttribute, type Copy } from '../model/copy.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { Model } from '../model/model.ts';
+import { predict } from '../model/steps.ts';
+import type { Resource, Setup } from '../script.ts';
+import { addGroupKeys, type IsPredictable, type Steps } from './messages.ts';
+import { GROUP_HEADER } from './table.ts';
 
 /** With a version, quorum queues have priorities, and messages expire only at the head. */
 const hasVersion = ({ settings }: Setup): boolean =>

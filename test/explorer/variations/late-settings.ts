@@ -1,10 +1,10 @@
 /* Finds the moment at which a resource can get its settings late: it has a backlog, and they have made no difference yet. */
-import { Undetermined } from '../model/copy.js';
-import { KINDS } from '../model/kinds/index.js';
-import { kindName, Model } from '../model/model.js';
-import { predict } from '../model/steps.js';
-import type { Resource, Settings, Setup, Step } from '../script.js';
-import { expiresBehindHead, hasMixedPriorities } from './groups.js';
+import { Undetermined } from '../model/copy.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { kindName, Model } from '../model/model.ts';
+import { predict } from '../model/steps.ts';
+import type { Resource, Settings, Setup, Step } from '../script.ts';
+import { expiresBehindHead, hasMixedPriorities } from './groups.ts';
 
 const DEAD_LETTERS = ['deadLetter', 'maxDeliveries'] as const;
 

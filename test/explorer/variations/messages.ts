@@ -1,13 +1,13 @@
 /* The variations that change a script's messages. The model sees the changed script, and a change that it cannot predict is left out. */
-import { Plan } from '../generate/plan.js';
-import type { KnownFault } from '../known-faults.js';
-import { ABILITIES } from '../model/abilities.js';
-import { Undetermined } from '../model/copy.js';
-import type { Model } from '../model/model.js';
-import { fillOf } from '../model/quota.js';
-import type { Message, Setup, Step } from '../script.js';
-import { GROUP_HEADER } from './table.js';
-import { withEffect, type VariedStep } from './varied-steps.js';
+import { Plan } from '../generate/plan.ts';
+import type { KnownFault } from '../known-faults.ts';
+import { ABILITIES } from '../model/abilities.ts';
+import { Undetermined } from '../model/copy.ts';
+import type { Model } from '../model/model.ts';
+import { fillOf } from '../model/quota.ts';
+import type { Message, Setup, Step } from '../script.ts';
+import { GROUP_HEADER } from './table.ts';
+import { withEffect, type VariedStep } from './varied-steps.ts';
 
 export type Steps = readonly VariedStep<Step>[];
 export type IsPredictable = (steps: Steps) => boolean;

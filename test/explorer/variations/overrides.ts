@@ -1,8 +1,8 @@
-import { KINDS } from '../model/kinds/index.js';
-import type { Kind } from '../model/model.js';
-import type { Resource } from '../script.js';
-import { withoutLateSettings } from './late-settings.js';
-import { GROUP_HEADER, groupModeOf, USER, type Variation } from './table.js';
+import { KINDS } from '../model/kinds/index.ts';
+import type { Kind } from '../model/model.ts';
+import type { Resource } from '../script.ts';
+import { withoutLateSettings } from './late-settings.ts';
+import { GROUP_HEADER, groupModeOf, USER, type Variation } from './table.ts';
 
 /** `group` gives a queue groups. `withhold` creates a resource without its late settings, and `apply` sets them. */
 export interface Override {

@@ -1,6 +1,6 @@
 /* How a broker starts under variations. */
-import type { Login } from '../../support/uniform-clients/client.js';
-import { ADMIN, changesBroker, groupModeOf, rowOf, USER, type Variation } from './table.js';
+import type { Login } from '../../support/uniform-clients/client.ts';
+import { ADMIN, changesBroker, groupModeOf, rowOf, USER, type Variation } from './table.ts';
 
 /**
  * The variations with which a script's broker starts. Undefined is the plain broker. With an empty list, it only counts the groups that

@@ -1,6 +1,6 @@
 /* What must make no difference to a script's results. The explorer and the comparison both use this table. */
 import { Option } from 'commander';
-import { randomFrom } from '../../support/harness/random.js';
+import { randomFrom } from '../../support/harness/random.ts';
 
 /** Neighbouring seeds agree on the variations of the broker, so that they can share one. */
 export const SEEDS_PER_BROKER = 24;

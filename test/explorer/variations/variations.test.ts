@@ -1,14 +1,14 @@
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { natsMissing } from '../../support/cluster/nats-server.js';
-import { formatScript } from '../../support/harness/scripts.js';
-import { seedOr } from '../../support/harness/switches.js';
-import { nativeClient } from '../clients/native.js';
-import { Explorer, formatFailure } from '../explorer.js';
-import { hasShape } from '../generate/compose.js';
-import type { Script } from '../script.js';
-import { Effects } from './effects.js';
-import { predictableIn } from './messages.js';
-import { ALL_VARIATIONS, changesBroker, chooseVariations, SEEDS_PER_BROKER } from './table.js';
+import { natsMissing } from '../../support/cluster/nats-server.ts';
+import { formatScript } from '../../support/harness/scripts.ts';
+import { seedOr } from '../../support/harness/switches.ts';
+import { nativeClient } from '../clients/native.ts';
+import { Explorer, formatFailure } from '../explorer.ts';
+import { hasShape } from '../generate/compose.ts';
+import type { Script } from '../script.ts';
+import { Effects } from './effects.ts';
+import { predictableIn } from './messages.ts';
+import { ALL_VARIATIONS, changesBroker, chooseVariations, SEEDS_PER_BROKER } from './table.ts';
 
 vi.setConfig({ testTimeout: 600_000 });
 

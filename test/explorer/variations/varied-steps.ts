@@ -1,6 +1,6 @@
 /* The steps that a script takes under its variations. */
-import type { Effects } from './effects.js';
-import type { Variation } from './table.js';
+import type { Effects } from './effects.ts';
+import type { Variation } from './table.ts';
 
 export interface VariedStep<Step> {
   readonly step: Step;

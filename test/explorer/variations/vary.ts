@@ -1,12 +1,12 @@
 /* What the variations do to a script of the explorer. */
-import type { KnownFault } from '../known-faults.js';
-import type { Script, Step } from '../script.js';
-import { addGroups } from './groups.js';
-import { lateMoments, lateResources } from './late-settings.js';
-import { addBurst, changeSends, enlargeBody, predictableIn, type Steps } from './messages.js';
-import type { Override } from './overrides.js';
-import { ALL_VARIATIONS, groupModeOf, type Variation } from './table.js';
-import { unvaried, type VariedStep } from './varied-steps.js';
+import type { KnownFault } from '../known-faults.ts';
+import type { Script, Step } from '../script.ts';
+import { addGroups } from './groups.ts';
+import { lateMoments, lateResources } from './late-settings.ts';
+import { addBurst, changeSends, enlargeBody, predictableIn, type Steps } from './messages.ts';
+import type { Override } from './overrides.ts';
+import { ALL_VARIATIONS, groupModeOf, type Variation } from './table.ts';
+import { unvaried, type VariedStep } from './varied-steps.ts';
 
 /** Each one takes two runs of the model. */
 const LATE_RESOURCES_MAX = 6;

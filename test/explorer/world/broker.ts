@@ -3,21 +3,21 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Login } from '../../support/uniform-clients/client.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { MIB } from '../model/copy.js';
-import { TIGHT_MQTT_MESSAGES } from '../model/routes/room.js';
-import type { Setup } from '../script.js';
-import type { Effects } from '../variations/effects.js';
+import type { Login } from '../../support/uniform-clients/client.ts';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { MIB } from '../model/copy.ts';
+import { TIGHT_MQTT_MESSAGES } from '../model/routes/room.ts';
+import type { Setup } from '../script.ts';
+import type { Effects } from '../variations/effects.ts';
 import {
   basicAuthorization,
   bearerHeaders,
   loginOf,
   preloadFlags,
   variedEnvironment,
-} from '../variations/start.js';
+} from '../variations/start.ts';
 
 const NODES = 2;
 /** The controller, and two for each node. */

@@ -1,13 +1,13 @@
 /* Creates, changes and deletes the model's resources in the broker. The admin API runs each protocol's own operation. */
-import { addBodyParameters, confirmSubscription } from '../clients/aws.js';
-import { configureGroup, deleteGroup } from '../clients/kafka-share.js';
-import { isShareGroup } from '../model/kinds/kafka-share.js';
-import { routeName } from '../model/kinds/routes.js';
-import { createSchema, deleteSnapshot } from '../clients/pubsub.js';
-import { kindName } from '../model/model.js';
-import { MINUTE_MS, type Resource } from '../script.js';
-import { HttpError } from './broker.js';
-import type { World } from './world.js';
+import { addBodyParameters, confirmSubscription } from '../clients/aws.ts';
+import { configureGroup, deleteGroup } from '../clients/kafka-share.ts';
+import { isShareGroup } from '../model/kinds/kafka-share.ts';
+import { routeName } from '../model/kinds/routes.ts';
+import { createSchema, deleteSnapshot } from '../clients/pubsub.ts';
+import { kindName } from '../model/model.ts';
+import { MINUTE_MS, type Resource } from '../script.ts';
+import { HttpError } from './broker.ts';
+import type { World } from './world.ts';
 
 /** The kinds that have another name in the admin API. */
 const API_KINDS: Readonly<Record<string, string>> = {

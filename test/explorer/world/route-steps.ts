@@ -1,8 +1,8 @@
 /* What the steps of `route-script.ts` do to the broker. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../../support/uniform-clients/amqp.js';
-import { SCHEMAS } from '../model/routes/schemas.js';
-import type { World } from './world.js';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { SCHEMAS } from '../model/routes/schemas.ts';
+import type { World } from './world.ts';
 
 /** Long enough for a waiting route to try again. */
 const HOLD_MS = 300;

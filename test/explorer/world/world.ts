@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Endpoint, Guarantees } from '../../support/uniform-clients/client.js';
-import { Violation } from '../compare.js';
-import type { KnownFault } from '../known-faults.js';
-import { KINDS } from '../model/kinds/index.js';
-import { Model } from '../model/model.js';
-import type { Broker } from './broker.js';
-import { TcpProxy, Webhooks } from './servers.js';
+import type { Client, Endpoint, Guarantees } from '../../support/uniform-clients/client.ts';
+import { Violation } from '../compare.ts';
+import type { KnownFault } from '../known-faults.ts';
+import { KINDS } from '../model/kinds/index.ts';
+import { Model } from '../model/model.ts';
+import type { Broker } from './broker.ts';
+import { TcpProxy, Webhooks } from './servers.ts';
 
 const POLL_MS_MAX = 100;
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { deleteAbandonedLogs } from '../../../src/connectors/gcp/publisher/abandoned-logs.js';
-import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { topicName, World } from './fixture.js';
-import { ticks } from './stream.js';
+import { deleteAbandonedLogs } from '../../../src/connectors/gcp/publisher/abandoned-logs.ts';
+import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { topicName, World } from './fixture.ts';
+import { ticks } from './stream.ts';
 
 const DAY = 24 * 3600 * 1000;
 const channel = topicChannel('top');

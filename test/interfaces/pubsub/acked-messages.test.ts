@@ -1,10 +1,10 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Cleanup } from '../../../src/connectors/gcp/cleanup.js';
-import { dropAckedMessages } from '../../../src/connectors/gcp/publisher/acked-messages.js';
-import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
-import type { Placement } from '../../../src/core/ports/placement.js';
-import { snapshotName, World } from './fixture.js';
-import { ticks } from './stream.js';
+import { Cleanup } from '../../../src/connectors/gcp/cleanup.ts';
+import { dropAckedMessages } from '../../../src/connectors/gcp/publisher/acked-messages.ts';
+import { topicChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
+import type { Placement } from '../../../src/core/ports/placement.ts';
+import { snapshotName, World } from './fixture.ts';
+import { ticks } from './stream.ts';
 
 const MINUTE = 60_000;
 

@@ -1,13 +1,13 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { anyUnpack } from '@bufbuild/protobuf/wkt';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { nextTurn } from '../../../src/base/turn.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { StatusError } from '../../../src/connectors/gcp/errors.js';
-import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.js';
-import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.js';
-import { subscriptionName, topicName, World } from './fixture.js';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { StatusError } from '../../../src/connectors/gcp/errors.ts';
+import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.ts';
+import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.ts';
+import { subscriptionName, topicName, World } from './fixture.ts';
 
 const SECOND = 1000;
 const DAY_SECONDS = 24 * 3600;
@@ -323,7 +323,7 @@ describe('exactly-once delivery', () => {
 
 describe('expiration', () => {
   it('deletes unused subscriptions, and no others', async () => {
-    const { Expiration } = await import('../../../src/connectors/gcp/subscriber/expiration.js');
+    const { Expiration } = await import('../../../src/connectors/gcp/subscriber/expiration.ts');
     const ttl = { seconds: BigInt(DAY_SECONDS) };
     await world.subscription('idle', 'top', { expirationPolicy: { ttl } });
     await world.subscription('used', 'top', { expirationPolicy: { ttl } });

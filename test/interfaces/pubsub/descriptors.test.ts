@@ -3,8 +3,8 @@ import { createRequire } from 'node:module';
 import { createRegistry, ScalarType, type DescField } from '@bufbuild/protobuf';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { file_google_pubsub_v1_pubsub } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { file_google_pubsub_v1_schema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
+import { file_google_pubsub_v1_pubsub } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { file_google_pubsub_v1_schema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.ts';
 
 const CLIENT_PROTOS = createRequire(import.meta.url).resolve('@google-cloud/pubsub/build/protos/protos.json');
 

@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
-import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { subscriptionName, topicName, World } from './fixture.js';
-import { Stream, ticks } from './stream.js';
+import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.ts';
+import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { subscriptionName, topicName, World } from './fixture.ts';
+import { Stream, ticks } from './stream.ts';
 
 /**
  * Problems that users reported for Google's emulator and other Pub/Sub emulators. Each title names

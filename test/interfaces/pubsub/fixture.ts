@@ -1,37 +1,37 @@
 import { create, toBinary, fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import * as v from 'valibot';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { gcpConfigSchema, type GcpConfig } from '../../../src/connectors/gcp/config.js';
-import { noExtensions } from '../../../src/connectors/gcp/extensions.js';
-import { IAM_OPERATIONS } from '../../../src/connectors/gcp/iam/operations/index.js';
-import { GrowthGate } from '../../../src/connectors/gcp/transforms/growth-gate.js';
-import { TRANSFORM_LIMITS } from '../../../src/connectors/gcp/transforms/limits.js';
-import { MessageIds } from '../../../src/connectors/gcp/messages/message-ids.js';
-import { GCP_PROTOCOL, translateOrigin } from '../../../src/connectors/gcp/messages/message-mapping.js';
-import { AllOperationStats } from '../../../src/connectors/gcp/requests/operation-stats.js';
-import { PUBLISHER_OPERATIONS } from '../../../src/connectors/gcp/publisher/operations/index.js';
-import { Catalog } from '../../../src/connectors/gcp/registry/catalog.js';
-import { Snapshots } from '../../../src/connectors/gcp/registry/snapshots.js';
-import { DEAD_LETTER_SCHEME } from '../../../src/connectors/gcp/registry/subscription-rules.js';
-import type { GcpServices } from '../../../src/connectors/gcp/services.js';
-import { deadLetterRouter } from '../../../src/connectors/gcp/subscriber/dead-letter-router.js';
-import { SUBSCRIBER_OPERATIONS } from '../../../src/connectors/gcp/subscriber/operations/index.js';
-import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
-import type { Operations } from '../../../src/connectors/gcp/requests/unary.js';
-import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.js';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import { openBroker } from '../../../src/core/broker.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { gcpConfigSchema, type GcpConfig } from '../../../src/connectors/gcp/config.ts';
+import { noExtensions } from '../../../src/connectors/gcp/extensions.ts';
+import { IAM_OPERATIONS } from '../../../src/connectors/gcp/iam/operations/index.ts';
+import { GrowthGate } from '../../../src/connectors/gcp/transforms/growth-gate.ts';
+import { TRANSFORM_LIMITS } from '../../../src/connectors/gcp/transforms/limits.ts';
+import { MessageIds } from '../../../src/connectors/gcp/messages/message-ids.ts';
+import { GCP_PROTOCOL, translateOrigin } from '../../../src/connectors/gcp/messages/message-mapping.ts';
+import { AllOperationStats } from '../../../src/connectors/gcp/requests/operation-stats.ts';
+import { PUBLISHER_OPERATIONS } from '../../../src/connectors/gcp/publisher/operations/index.ts';
+import { Catalog } from '../../../src/connectors/gcp/registry/catalog.ts';
+import { Snapshots } from '../../../src/connectors/gcp/registry/snapshots.ts';
+import { DEAD_LETTER_SCHEME } from '../../../src/connectors/gcp/registry/subscription-rules.ts';
+import type { GcpServices } from '../../../src/connectors/gcp/services.ts';
+import { deadLetterRouter } from '../../../src/connectors/gcp/subscriber/dead-letter-router.ts';
+import { SUBSCRIBER_OPERATIONS } from '../../../src/connectors/gcp/subscriber/operations/index.ts';
+import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.ts';
+import type { Operations } from '../../../src/connectors/gcp/requests/unary.ts';
+import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.ts';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import { openBroker } from '../../../src/core/broker.ts';
 import {
   createMemoryJournal,
   type MemoryFaults,
   type MemoryJournal,
-} from '../../../src/journal/memory/index.js';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
-import { StrictMode } from '../../../src/core/strict/strict-mode.js';
-import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
+} from '../../../src/journal/memory/index.ts';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
+import { StrictMode } from '../../../src/core/strict/strict-mode.ts';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.ts';
 
 export const topicName = (id: string): string => `projects/p/topics/${id}`;
 export const subscriptionName = (id: string): string => `projects/p/subscriptions/${id}`;

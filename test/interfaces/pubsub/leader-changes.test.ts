@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.js';
-import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../../src/core/ports/placement.js';
-import { World } from './fixture.js';
-import { Stream, ticks } from './stream.js';
+import { Expiration } from '../../../src/connectors/gcp/subscriber/expiration.ts';
+import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscriptions.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../../src/core/ports/placement.ts';
+import { World } from './fixture.ts';
+import { Stream, ticks } from './stream.ts';
 
 const MINUTE_MS = 60_000;
 const HOUR_MS = 60 * MINUTE_MS;

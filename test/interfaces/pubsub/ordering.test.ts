@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { status } from '../../../src/transport/grpc/status-codes.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { World, type Pulled } from './fixture.js';
-import { Stream, ticks } from './stream.js';
+import { status } from '../../../src/transport/grpc/status-codes.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { World, type Pulled } from './fixture.ts';
+import { Stream, ticks } from './stream.ts';
 
 const SECOND = 1000;
 const ordered = { enableMessageOrdering: true };

@@ -1,12 +1,12 @@
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import { expect, it, vi } from 'vitest';
-import { GCP_LIMITS } from '../../../src/connectors/gcp/config.js';
-import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.js';
-import { decodeEachMessage, decodePublishRequest } from '../../../src/connectors/gcp/wire/publish.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
-import { randomFrom, type Random } from '../../support/harness/random.js';
-import { topicName, World } from './fixture.js';
+import { GCP_LIMITS } from '../../../src/connectors/gcp/config.ts';
+import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
+import { decodeEachMessage, decodePublishRequest } from '../../../src/connectors/gcp/wire/publish.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.ts';
+import { randomFrom, type Random } from '../../support/harness/random.ts';
+import { topicName, World } from './fixture.ts';
 
 const MESSAGE_BYTES_MAX = 4000;
 const SUBSCRIPTIONS = {

@@ -1,11 +1,11 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { anyUnpack } from '@bufbuild/protobuf/wkt';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { StatusError } from '../../../src/connectors/gcp/errors.js';
-import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.js';
-import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.js';
-import { World, type Pulled } from './fixture.js';
-import { Stream, ticks } from './stream.js';
+import { StatusError } from '../../../src/connectors/gcp/errors.ts';
+import { ErrorInfoSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/error_details_pb.ts';
+import { StatusSchema } from '../../../src/connectors/gcp/wire/gen/google/rpc/status_pb.ts';
+import { World, type Pulled } from './fixture.ts';
+import { Stream, ticks } from './stream.ts';
 
 /**
  * Problems that users reported for other Pub/Sub servers and clients. Each title names its report.

@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import * as iam from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.js';
-import type { Policy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/policy_pb.js';
-import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { snapshotName, subscriptionName, topicName, World } from './fixture.js';
+import * as iam from '../../../src/connectors/gcp/wire/gen/google/iam/v1/iam_policy_pb.ts';
+import type { Policy } from '../../../src/connectors/gcp/wire/gen/google/iam/v1/policy_pb.ts';
+import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { snapshotName, subscriptionName, topicName, World } from './fixture.ts';
 
 const invalid = { kind: 'invalid-argument' };
 const missing = { kind: 'not-found' };

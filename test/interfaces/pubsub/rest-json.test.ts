@@ -1,14 +1,14 @@
 import { toJson, type DescMessage } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { runAtOnce } from '../../../src/base/slices.js';
-import { readRestRequest } from '../../../src/connectors/gcp/rest/request-reader.js';
+import { runAtOnce } from '../../../src/base/slices.ts';
+import { readRestRequest } from '../../../src/connectors/gcp/rest/request-reader.ts';
 import {
   PublishRequestSchema as Publish,
   PullRequestSchema as Pull,
   SubscriptionSchema as Subscription,
   UpdateTopicRequestSchema as Update,
-} from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { GetSchemaRequestSchema as GetSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.js';
+} from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { GetSchemaRequestSchema as GetSchema } from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/schema_pb.ts';
 
 /** Reads a request that is either a body or, after `?`, a query. */
 function read(message: DescMessage, text: string): unknown {

@@ -1,10 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { GCP_PROTOCOL } from '../../../src/connectors/gcp/messages/message-mapping.js';
-import { SNAPSHOT_PART_KIND } from '../../../src/connectors/gcp/registry/records.js';
-import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.js';
-import { encodeMessageFields } from '../../../src/connectors/gcp/wire/message-fields.js';
-import { snapshotName, subscriptionName, topicName, World } from './fixture.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { GCP_PROTOCOL } from '../../../src/connectors/gcp/messages/message-mapping.ts';
+import { SNAPSHOT_PART_KIND } from '../../../src/connectors/gcp/registry/records.ts';
+import { subscriptionChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
+import { encodeMessageFields } from '../../../src/connectors/gcp/wire/message-fields.ts';
+import { snapshotName, subscriptionName, topicName, World } from './fixture.ts';
 
 const SECOND = 1000;
 const HOUR = 3600 * SECOND;
@@ -269,7 +269,7 @@ describe('snapshots', () => {
 
   it('of a backlog with many holes are stored in parts', async () => {
     await world.subscription('sub', 'top');
-    const { encodeRuns, decodeRuns } = await import('../../../src/connectors/gcp/registry/unacked.js');
+    const { encodeRuns, decodeRuns } = await import('../../../src/connectors/gcp/registry/unacked.ts');
     let random = 7;
     const runs: number[] = [];
     for (let at = 1, i = 0; i < 500_000; i++) {

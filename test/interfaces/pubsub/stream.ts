@@ -1,10 +1,10 @@
 import { create, fromBinary, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
-import { streamingPull } from '../../../src/connectors/gcp/subscriber/operations/streaming-pull.js';
-import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.js';
-import type { CallMetadata } from '../../../src/transport/grpc/handlers.js';
-import { subscriptionName, type World } from './fixture.js';
-import { quietTurns } from '../../support/harness/turns.js';
+import { streamingPull } from '../../../src/connectors/gcp/subscriber/operations/streaming-pull.ts';
+import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.ts';
+import type { CallMetadata } from '../../../src/transport/grpc/handlers.ts';
+import { subscriptionName, type World } from './fixture.ts';
+import { quietTurns } from '../../support/harness/turns.ts';
 
 type Fields = MessageInitShape<typeof pubsub.StreamingPullRequestSchema>;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it, vi } from 'vitest';
-import { subscriptionName, World } from './fixture.js';
-import { Stream, ticks } from './stream.js';
+import { subscriptionName, World } from './fixture.ts';
+import { Stream, ticks } from './stream.ts';
 
 async function worldWith(config: ConstructorParameters<typeof World>[0]): Promise<World> {
   const world = await new World(config).open();

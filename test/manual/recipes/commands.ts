@@ -1,5 +1,5 @@
 // Inspecting and debugging.
-import { devWith, type Recipes } from './common.js';
+import { devWith, type Recipes } from './common.ts';
 
 const ORDER = '{"order":{"id":7},"error":"timeout"}';
 

@@ -1,6 +1,6 @@
 // What several pages' recipes share.
-import { codeOf } from '../blocks.js';
-import type { Recipe, Step } from '../plan.js';
+import { codeOf } from '../blocks.ts';
+import type { Recipe, Step } from '../plan.ts';
 
 export type Recipes = Readonly<Record<string, Recipe>>;
 

@@ -1,6 +1,6 @@
 // The test kits. fixtures/shop.mjs is the application under test.
-import type { Step } from '../plan.js';
-import { IN_CLONE, NPM_CI, withKit, type Recipes } from './common.js';
+import type { Step } from '../plan.ts';
+import { IN_CLONE, NPM_CI, withKit, type Recipes } from './common.ts';
 
 const pytest = (within: string): Step => ({ within, file: 'test_block.py', run: 'pytest "$FILE"' });
 

@@ -1,6 +1,6 @@
 // Deploying, securing and running a broker or a cluster.
-import type { Step } from '../plan.js';
-import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
+import type { Step } from '../plan.ts';
+import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.ts';
 
 const secured = (count: number): Step => ({ count, testedBy: 'test/deploy/files/secured.test.ts' });
 const onKubernetes = (file: string): Step => ({ testedBy: `test/deploy/kubernetes/${file}.test.ts` });

@@ -1,6 +1,6 @@
 // The protocols, and what joins them.
-import { codeOf } from '../blocks.js';
-import { devWith, WITH_AWSL, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
+import { codeOf } from '../blocks.ts';
+import { devWith, WITH_AWSL, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.ts';
 
 const REGISTER_ORDER = codeOf('docs/protocols/schema-registry.md', 'curl localhost:8081')
   .join('')

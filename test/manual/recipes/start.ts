@@ -1,7 +1,7 @@
 // Installing, the first steps, and moving from other tools.
-import { codeOf } from '../blocks.js';
-import type { Step } from '../plan.js';
-import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.js';
+import { codeOf } from '../blocks.ts';
+import type { Step } from '../plan.ts';
+import { IN_CLONE, NO_ENGINE, NPM_CI, SECURED, type Recipes } from './common.ts';
 
 const SAMPLES = '"$CLONE"/test/clients/import/samples';
 const COPY_EMULATOR_CONFIG = `cat > Config.json << 'EOF'\n${codeOf('docs/migrate/service-bus-emulator.md', 'UserConfig').join('')}EOF`;

@@ -1,6 +1,6 @@
 // The pages about tasks. The steps check what the text says about each example.
-import type { Step } from '../plan.js';
-import { devWith, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.js';
+import type { Step } from '../plan.ts';
+import { devWith, WITH_KAFKA_TOOLS, withKit, type Recipes } from './common.ts';
 
 const START_WITH_BLOCK = 'polymq dev --config "$FILE"';
 const lacks = (channel: string, text: string): string => `! polymq search ${channel} ${text}`;

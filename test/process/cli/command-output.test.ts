@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { programArguments } from '../../support/broker/process.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
 
 describe.skipIf(process.platform !== 'linux')("a command's real output", () => {
   const server = useServer();

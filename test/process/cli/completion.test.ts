@@ -3,13 +3,13 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { BROKER_WAIT_MS } from '../../../src/app/cli/completion/values.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { useSecuredServer } from '../../clients/security/secured-server.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { BROKER_WAIT_MS } from '../../../src/app/cli/completion/values.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { useSecuredServer } from '../../clients/security/secured-server.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 type Environment = Readonly<Record<string, string>>;
 

@@ -4,12 +4,12 @@ import { Server, Socket } from 'node:net';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SETTINGS } from '../../../src/app/settings.js';
-import { createInstance, type RunningBroker } from '../../../src/app/start.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import type { Log } from '../../../src/base/log.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SETTINGS } from '../../../src/app/settings.ts';
+import { createInstance, type RunningBroker } from '../../../src/app/start.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import type { Log } from '../../../src/base/log.ts';
 import {
   BAD,
   GOOD,
@@ -24,12 +24,12 @@ import {
   WITH_LOGINS,
   WITNESS,
   type Values,
-} from '../../support/broker/bad-configurations.js';
-import { runCli } from '../../support/broker/cli.js';
-import { programArguments } from '../../support/broker/process.js';
-import { urlOf } from '../../support/broker/server.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
-import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
+} from '../../support/broker/bad-configurations.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
+import { sampled, SCALE, seedOr } from '../../support/harness/switches.ts';
 
 const SEED = seedOr(1);
 const around = useSurroundings();

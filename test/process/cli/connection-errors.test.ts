@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 /** The errors that users get when the broker needs TLS or authentication, or is not running. */
 const folder = temporaryFolder();

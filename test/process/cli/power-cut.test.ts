@@ -4,11 +4,11 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { programArguments } from '../../support/broker/process.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const CALLS = '/^(open|mkdir|rename|link|p?write|f(data)?sync)';
 

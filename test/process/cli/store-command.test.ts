@@ -11,11 +11,11 @@ import {
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 const queue = channelName('sqs.orders');
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { STORIES, useStories } from '../../support/protocol-helpers/stories.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { STORIES, useStories } from '../../support/protocol-helpers/stories.ts';
 
 describe('`polymq trace WORD` says why a message did not arrive', () => {
   const server = useStories();

@@ -3,10 +3,10 @@ import { createServer, type RequestListener, type Server } from 'node:http';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 interface Ran {
   readonly code: number | null;

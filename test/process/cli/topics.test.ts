@@ -1,12 +1,12 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodies } from '../../clients/aws/aws-server.js';
-import { useSecuredServer } from '../../clients/security/secured-server.js';
-import { runCli, type CliResult } from '../../support/broker/cli.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { startServer, urlOf, useServer } from '../../support/broker/server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodies } from '../../clients/aws/aws-server.ts';
+import { useSecuredServer } from '../../clients/security/secured-server.ts';
+import { runCli, type CliResult } from '../../support/broker/cli.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
 
 const RAW = { RawMessageDelivery: 'true' };
 

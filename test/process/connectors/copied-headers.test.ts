@@ -1,8 +1,8 @@
-import { useBroker } from '../../connector-rules/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.ts';
 import { connect } from 'amqplib';
 import { beforeEach, expect, it, onTestFinished } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true' });
 const COPIED = { 'polymq-key': 'stale', 'polymq-key-base64': 'c3RhbGU=' };

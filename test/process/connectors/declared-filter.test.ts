@@ -1,7 +1,7 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { SUBSCRIPTION_KIND } from '../../../src/connectors/aws/sns/topics/topic-registry.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
+import { SUBSCRIPTION_KIND } from '../../../src/connectors/aws/sns/topics/topic-registry.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 it('a declared subscription goes from a nested filter on the body to a flat one on attributes, and back', async () => {
   const folder = temporaryFolder();

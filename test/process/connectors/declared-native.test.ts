@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { startServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 const start = (native: { queues?: { name: string }[]; logs?: { name: string }[] }) =>
   startServer({ connectors: ['native'], alone: true, config: { connectors: { native } } });

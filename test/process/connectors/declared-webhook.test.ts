@@ -2,11 +2,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ListSubscriptionsCommand, PublishCommand, SNSClient } from '@aws-sdk/client-sns';
 import { afterEach, expect, it } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { confirm, Hook } from '../../clients/aws/sns-rig.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { confirm, Hook } from '../../clients/aws/sns-rig.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 const ends: (() => unknown)[] = [];
 afterEach(async () => {

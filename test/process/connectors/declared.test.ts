@@ -18,10 +18,10 @@ import {
 } from '@aws-sdk/client-sns';
 import { connect, type ChannelModel } from 'amqplib';
 import { afterEach, describe, expect, it } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 const started: RunningBroker[] = [];
 const folders: { remove(): void }[] = [];

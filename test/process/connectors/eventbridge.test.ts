@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.js';
-import { runCli } from '../../support/broker/cli.js';
-import { folderWith, startDev } from '../../support/broker/dev.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { folderWith, startDev } from '../../support/broker/dev.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
 
 const PATIENT = { timeout: 90_000 };
 

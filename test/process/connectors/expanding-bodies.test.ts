@@ -6,9 +6,9 @@ import { deflateSync } from 'node:zlib';
 import { connect, type ConfirmChannel, type Options } from 'amqplib';
 import { CompressionTypes, Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
-import { prefixed, register } from '../../clients/kafka/schema-rig.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { prefixed, register } from '../../clients/kafka/schema-rig.ts';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const MIB = 2 ** 20;
 const POLL = { timeout: 100_000 };

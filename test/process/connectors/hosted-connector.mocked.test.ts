@@ -3,29 +3,29 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type ConfigOverrides, type StartOptions } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { installHooks } from '../../../src/connectors/kit/core-hooks.js';
-import { LOGIN_MS_MAX } from '../../../src/connectors/kit/hosting/login-deadline.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { askLines, LinesClient, linesConfig } from '../../support/lines-connector/client.js';
-import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
-import { warningLog } from '../../support/cluster/nats-node.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
+import { startPolymq, type ConfigOverrides, type StartOptions } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { installHooks } from '../../../src/connectors/kit/core-hooks.ts';
+import { LOGIN_MS_MAX } from '../../../src/connectors/kit/hosting/login-deadline.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { askLines, LinesClient, linesConfig } from '../../support/lines-connector/client.ts';
+import { linesDescriptor } from '../../support/lines-connector/descriptor.ts';
+import { warningLog } from '../../support/cluster/nats-node.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 
 const defaults = vi.hoisted(() => ({ port: 0 }));
 
-vi.mock('../../../src/app/connector-list.js', async (original) => ({
+vi.mock('../../../src/app/connector-list.ts', async (original) => ({
   CONNECTORS: [
     ...(await original<{ CONNECTORS: readonly unknown[] }>()).CONNECTORS,
-    (await import('../../support/lines-connector/descriptor.js')).linesDescriptor,
+    (await import('../../support/lines-connector/descriptor.ts')).linesDescriptor,
   ],
 }));
 // The tests need a default port that the system has chosen.
-vi.mock('../../support/lines-connector/config.js', async (original) => ({
+vi.mock('../../support/lines-connector/config.ts', async (original) => ({
   ...(await original<object>()),
   get DEFAULT_PORT() {
     return defaults.port;

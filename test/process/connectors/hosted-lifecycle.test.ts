@@ -1,23 +1,23 @@
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { HostedConnector } from '../../../src/connectors/kit/hosting/hosted-connector.js';
-import { USED_KIND } from '../../../src/connectors/kit/hosting/protocol-use.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { HostedConnector } from '../../../src/connectors/kit/hosting/hosted-connector.ts';
+import { USED_KIND } from '../../../src/connectors/kit/hosting/protocol-use.ts';
 import type {
   ProtocolServer,
   Session,
   SessionContext,
-} from '../../../src/connectors/kit/hosting/protocol.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { BrokerError } from '../../../src/core/errors.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { askLines, LinesClient } from '../../support/lines-connector/client.js';
-import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
-import { linesProtocol } from '../../support/lines-connector/protocol.js';
-import { openSession } from '../../support/lines-connector/session.js';
+} from '../../../src/connectors/kit/hosting/protocol.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { BrokerError } from '../../../src/core/errors.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { askLines, LinesClient } from '../../support/lines-connector/client.ts';
+import { linesDescriptor } from '../../support/lines-connector/descriptor.ts';
+import { linesProtocol } from '../../support/lines-connector/protocol.ts';
+import { openSession } from '../../support/lines-connector/session.ts';
 
 const KEY = 'a-secret-of-at-least-thirty-two-bytes';
 const AUTHENTICATION = {

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { useBroker } from '../../connector-rules/support/brokers.js';
-import { runCli } from '../../support/broker/cli.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
+import { useBroker } from '../../connector-rules/support/brokers.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());

@@ -1,26 +1,26 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.js';
-import { exportStore, importStore } from '../../../src/app/store/stopped-store.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { silentLog } from '../../../src/base/log.js';
-import { runCli } from '../../support/broker/cli.js';
-import { FREE_PORTS } from '../../support/broker/dev.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { askLines, linesConfig } from '../../support/lines-connector/client.js';
-import type { LinesConfig } from '../../support/lines-connector/config.js';
-import { getJson, listResources, ResourceClient } from '../../support/protocol-helpers/resources.js';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.ts';
+import { exportStore, importStore } from '../../../src/app/store/stopped-store.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { FREE_PORTS } from '../../support/broker/dev.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { askLines, linesConfig } from '../../support/lines-connector/client.ts';
+import type { LinesConfig } from '../../support/lines-connector/config.ts';
+import { getJson, listResources, ResourceClient } from '../../support/protocol-helpers/resources.ts';
 
 // The one line that adds the connector to the list.
-vi.mock('../../../src/app/connector-list.js', async (original) => ({
+vi.mock('../../../src/app/connector-list.ts', async (original) => ({
   CONNECTORS: [
     ...(await original<{ CONNECTORS: readonly unknown[] }>()).CONNECTORS,
-    (await import('../../support/lines-connector/descriptor.js')).linesDescriptor,
+    (await import('../../support/lines-connector/descriptor.ts')).linesDescriptor,
   ],
 }));
 

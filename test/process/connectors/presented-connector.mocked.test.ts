@@ -1,18 +1,18 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { banner } from '../../../src/app/dev/banner.js';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { configFrom, readConfig } from '../../../src/app/read-config.js';
-import { DESCRIPTORS, openResources, protocolCatalog } from '../../../src/app/serving/connectors.js';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { runCli } from '../../support/broker/cli.js';
-import { DEFAULT_PORT } from '../../support/lines-connector/config.js';
-import { LinesClient } from '../../support/lines-connector/client.js';
+import { banner } from '../../../src/app/dev/banner.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { configFrom, readConfig } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS, openResources, protocolCatalog } from '../../../src/app/serving/connectors.ts';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { DEFAULT_PORT } from '../../support/lines-connector/config.ts';
+import { LinesClient } from '../../support/lines-connector/client.ts';
 
 // The one line that adds the connector to the list.
-vi.mock('../../../src/app/connector-list.js', async (original) => ({
+vi.mock('../../../src/app/connector-list.ts', async (original) => ({
   CONNECTORS: [
     ...(await original<{ CONNECTORS: readonly unknown[] }>()).CONNECTORS,
-    (await import('../../support/lines-connector/descriptor.js')).linesDescriptor,
+    (await import('../../support/lines-connector/descriptor.ts')).linesDescriptor,
   ],
 }));
 

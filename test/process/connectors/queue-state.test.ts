@@ -1,9 +1,9 @@
-import { useBroker } from '../../connector-rules/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.ts';
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 const DAY_MS = 86_400_000;
 const broker = useBroker({

@@ -1,12 +1,12 @@
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { BodyBudget } from '../../../src/base/body-budget.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { LogService } from '../../../src/core/log/log-service.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
+import { BodyBudget } from '../../../src/base/body-budget.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { LogService } from '../../../src/core/log/log-service.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
 
 const MIB = 2 ** 20;
 const poll = <T>(read: () => T) => expect.poll(read, { interval: 5, timeout: 20_000 });

@@ -1,12 +1,12 @@
-import { startBroker, useBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker, useBroker } from '../../connector-rules/support/brokers.ts';
 import { connect } from 'amqplib';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../clients/eventbridge/rig.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { clientsAt } from '../../clients/eventbridge/rig.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.ts';
 
 const broker = useBroker({ TEST_API_ENABLE: 'true', NAMESPACES_ENABLE: 'true' });
 const api = (): AdminApi => new AdminApi(broker());

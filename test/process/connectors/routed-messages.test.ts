@@ -1,15 +1,15 @@
-import { startBroker, useBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker, useBroker } from '../../connector-rules/support/brokers.ts';
 import { connect } from 'amqplib';
 import { Kafka, logLevel, Partitioners, type KafkaMessage } from 'kafkajs';
 import { connectAsync, type IPublishPacket } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { featuresInUse } from '../../../src/core/ports/store-features.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { featuresInUse } from '../../../src/core/ports/store-features.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 interface Shown {
   readonly body: string;

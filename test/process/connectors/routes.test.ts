@@ -1,13 +1,13 @@
-import { polymq, startBroker, useBroker } from '../../connector-rules/support/brokers.js';
+import { polymq, startBroker, useBroker } from '../../connector-rules/support/brokers.ts';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 interface Shown {
   readonly body: string;

@@ -1,12 +1,12 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { record, registryAt, WITH_REGISTRY } from '../../clients/kafka/schema-registry/registry-client.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { record, registryAt, WITH_REGISTRY } from '../../clients/kafka/schema-registry/registry-client.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
 
 async function polymq(environment: Record<string, string>, ...args: string[]): Promise<void> {
   let said = '';

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { queueArn } from '../../clients/aws/sns-rig.js';
-import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { startServer } from '../../support/broker/server.js';
+import { queueArn } from '../../clients/aws/sns-rig.ts';
+import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 function storeFolder(): string {
   const folder = temporaryFolder();

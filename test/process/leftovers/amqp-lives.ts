@@ -1,6 +1,6 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
-import type { Life, Rig } from './rig.js';
+import type { Life, Rig } from './rig.ts';
 
 async function onChannel(
   rig: Rig,

@@ -1,6 +1,6 @@
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
-import type { Life, Rig } from './rig.js';
+import type { Life, Rig } from './rig.ts';
 
 const arnOf = (queue: string) => `arn:aws:sqs:us-east-1:000000000000:${queue}`;
 

@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { HeapCensus, heapSnapshotFlags } from '../../support/broker/heap-census.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { startServer } from '../../support/broker/server.js';
-import { AMQP_LIVES } from './amqp-lives.js';
-import { AWS_LIVES } from './aws-lives.js';
-import { NATIVE_LIVES } from './native-lives.js';
-import { PUBSUB_LIVES } from './pubsub-lives.js';
-import { Rig } from './rig.js';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { HeapCensus, heapSnapshotFlags } from '../../support/broker/heap-census.ts';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { AMQP_LIVES } from './amqp-lives.ts';
+import { AWS_LIVES } from './aws-lives.ts';
+import { NATIVE_LIVES } from './native-lives.ts';
+import { PUBSUB_LIVES } from './pubsub-lives.ts';
+import { Rig } from './rig.ts';
 
 const LIVES = Object.entries({ ...AWS_LIVES, ...PUBSUB_LIVES, ...AMQP_LIVES, ...NATIVE_LIVES });
 /** Each life runs this often in a round. Code may remember the last name or two, but what is kept for each one is a leak. */

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { WebSocket } from 'ws';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import type { Life } from './rig.js';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import type { Life } from './rig.ts';
 
 async function manage(client: NativeClient, action: string, type: string, channel: string) {
   const Tags = { channel_type: type, channel };

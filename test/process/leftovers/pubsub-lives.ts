@@ -1,6 +1,6 @@
 import { once } from 'node:events';
-import { connectClients, PROJECT, subscriptionName, topicName } from '../../clients/gcp/clients.js';
-import type { Life } from './rig.js';
+import { connectClients, PROJECT, subscriptionName, topicName } from '../../clients/gcp/clients.ts';
+import type { Life } from './rig.ts';
 
 export const PUBSUB_LIVES: Record<string, Life> = {
   async pull(rig, name) {

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { vi } from 'vitest';
-import type { BrokerProcess } from '../../support/broker/process.js';
+import type { BrokerProcess } from '../../support/broker/process.ts';
 
 /** Connects, creates resources whose names contain `name`, uses them, deletes them and disconnects. */
 export type Life = (rig: Rig, name: string) => Promise<void>;

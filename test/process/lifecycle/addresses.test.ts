@@ -2,7 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { connect } from 'node:net';
 import { once } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { startServer, type ServerOptions } from '../../support/broker/server.js';
+import { startServer, type ServerOptions } from '../../support/broker/server.ts';
 
 const MEMORY: ServerOptions['config'] = { store: { engine: 'memory' } };
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>

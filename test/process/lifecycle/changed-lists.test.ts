@@ -5,18 +5,18 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { attempt, ENTRANCES } from '../../clients/security/entrances.js';
+import { attempt, ENTRANCES } from '../../clients/security/entrances.ts';
 import {
   EVERY_LISTENER,
   spawnBroker,
   UNOPTIMIZED,
   type BrokerProcess,
-} from '../../support/broker/process.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { mountSecret } from '../../support/harness/mounted-secret.js';
-import { logInWithPlain, logInWithScram } from '../../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
+} from '../../support/broker/process.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { mountSecret } from '../../support/harness/mounted-secret.ts';
+import { logInWithPlain, logInWithScram } from '../../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
 
 const ROOT = { name: 'root', password: 'root-secret', admin: true };
 const NAMES = ['kept', 'removed', 'changed', 'added'];

@@ -1,17 +1,17 @@
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { attempt, ENTRANCES } from '../../clients/security/entrances.js';
+import { attempt, ENTRANCES } from '../../clients/security/entrances.ts';
 import {
   EVERY_LISTENER,
   spawnBroker,
   UNOPTIMIZED,
   type BrokerProcess,
-} from '../../support/broker/process.js';
-import { logInWithScram, scramCredential } from '../../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { mountSecret } from '../../support/harness/mounted-secret.js';
+} from '../../support/broker/process.ts';
+import { logInWithScram, scramCredential } from '../../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { mountSecret } from '../../support/harness/mounted-secret.ts';
 
 interface User {
   readonly name: string;

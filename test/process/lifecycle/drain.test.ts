@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { AmqpConnection } from '../../../bench/client/amqp.js';
-import { PubSubConnection } from '../../../bench/client/pubsub.js';
-import { SqsConnection, type SqsReceived } from '../../../bench/client/sqs.js';
-import { PROTOCOLS } from '../../support/uniform-clients/index.js';
-import { native } from '../../support/uniform-clients/native.js';
-import { until } from '../../support/harness/patience.js';
-import { Probe } from '../../support/workload/probe.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { AmqpConnection } from '../../../bench/client/amqp.ts';
+import { PubSubConnection } from '../../../bench/client/pubsub.ts';
+import { SqsConnection, type SqsReceived } from '../../../bench/client/sqs.ts';
+import { PROTOCOLS } from '../../support/uniform-clients/index.ts';
+import { native } from '../../support/uniform-clients/native.ts';
+import { until } from '../../support/harness/patience.ts';
+import { Probe } from '../../support/workload/probe.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 /** The sends that each protocol completes before the signal. */
 const SENT_MIN = 20;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
-import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
+import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const FILES_MAX = 200;
 

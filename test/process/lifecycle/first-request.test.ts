@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { EVERY_LISTENER, spawnBroker } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { EVERY_LISTENER, spawnBroker } from '../../support/broker/process.ts';
 
 /** After the first SIGUSR2, counts the CommonJS files that each turn of the event loop loads. The second one prints the largest count. */
 const WATCH = `

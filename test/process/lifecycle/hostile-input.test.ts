@@ -1,8 +1,8 @@
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SeededIds } from '../../../src/base/ids.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { SeededIds } from '../../../src/base/ids.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 const SEED = 20_240_611;
 /** Every listener there is. */

@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { loopbackEnvironment } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
 
 /** It compiles first, which can be slow on a loaded machine. */
 const BUILD_MS_MAX = 600_000;

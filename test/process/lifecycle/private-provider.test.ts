@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { folderWith } from '../../support/broker/dev.js';
-import { mockProvider } from '../../support/broker/mock-provider.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
+import { folderWith } from '../../support/broker/dev.ts';
+import { mockProvider } from '../../support/broker/mock-provider.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
 
 it('fetches keys from a provider that has its own authority and needs a token, as Kubernetes does', async () => {
   const authority = await TestAuthority.create();

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { findProblems } from '../../../src/app/serving/rehearsal.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { NO_DEFINITIONS } from '../../../src/core/recovery/definitions.js';
-import { GOOD, useSurroundings } from '../../support/broker/bad-configurations.js';
+import { findProblems } from '../../../src/app/serving/rehearsal.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { NO_DEFINITIONS } from '../../../src/core/recovery/definitions.ts';
+import { GOOD, useSurroundings } from '../../support/broker/bad-configurations.ts';
 
 const around = useSurroundings();
 

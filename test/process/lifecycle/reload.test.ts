@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());

@@ -1,13 +1,13 @@
 import { execFile } from 'node:child_process';
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 import {
   loopbackEnvironment,
   programArguments,
   spawnBroker,
   type BrokerProcess,
-} from '../../support/broker/process.js';
+} from '../../support/broker/process.ts';
 
 const folders: { remove(): void }[] = [];
 const running: BrokerProcess[] = [];

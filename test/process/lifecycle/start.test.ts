@@ -1,10 +1,10 @@
 import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
 
 const queue = channelName('sqs.orders');
 const body = (text: string): Uint8Array => new TextEncoder().encode(text);

@@ -2,12 +2,12 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { CONNECTORS } from '../../../src/app/connector-list.js';
-import { run } from '../../deploy/install/project.js';
-import { buildInto } from '../../support/broker/built-package.js';
-import { connectClient } from '../../support/protocol-helpers/mcp.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { CONNECTORS } from '../../../src/app/connector-list.ts';
+import { run } from '../../deploy/install/project.ts';
+import { buildInto } from '../../support/broker/built-package.ts';
+import { connectClient } from '../../support/protocol-helpers/mcp.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 /** Without the bundle, a start loads hundreds of files. */
 const START_FILES_MAX = 50;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { folderWith, spawnDev } from '../../support/broker/dev.js';
+import { folderWith, spawnDev } from '../../support/broker/dev.ts';
 
 it('starts `dev` a second time from cached code', async () => {
   const variables = { TMPDIR: folderWith({}), NODE_DEBUG_NATIVE: 'COMPILE_CACHE' };

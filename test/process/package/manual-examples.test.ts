@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { programArguments, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const PORTS = {

@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { root, run } from '../../deploy/install/project.js';
-import { buildInto } from '../../support/broker/built-package.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { root, run } from '../../deploy/install/project.ts';
+import { buildInto } from '../../support/broker/built-package.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const project = temporaryFolder();
 afterAll(() => project.remove());

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { ListQueuesCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { describe, expect, it } from 'vitest';
-import type { ConnectionDetails } from '../../../src/app/dev/private-broker.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { launch } from './launch.js';
+import type { ConnectionDetails } from '../../../src/app/dev/private-broker.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { launch } from './launch.ts';
 
 const PRIVATE = ['dev', '--private'];
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { launch } from './launch.js';
+import { launch } from './launch.ts';
 
 const node = (source: string): string[] => [
   'exec',

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { onTestFinished } from 'vitest';
-import { programArguments } from '../../support/broker/process.js';
-import { watchOutput } from '../../support/harness/internal-errors.js';
+import { programArguments } from '../../support/broker/process.ts';
+import { watchOutput } from '../../support/harness/internal-errors.ts';
 
 /** Runs `polymq` with pipes. `ended` waits until every process that inherited them has gone. */
 export function launch(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {

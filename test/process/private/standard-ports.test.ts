@@ -4,12 +4,12 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SingleNodeRoot } from '../../../src/app/single-node-root.js';
-import { startHostedBroker } from '../../../src/app/testing/hosted-broker.js';
-import { programArguments } from '../../support/broker/process.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { launch } from './launch.js';
+import { SingleNodeRoot } from '../../../src/app/single-node-root.ts';
+import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { launch } from './launch.ts';
 
 const UNSHARE = ['--net', '--map-root-user', 'sh', '-c', 'ip link set lo up && exec "$@"', 'sh'];
 const hasNamespaces = spawnSync('unshare', [...UNSHARE, 'true']).status === 0;

@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { folderWith } from '../../support/broker/dev.js';
+import { folderWith } from '../../support/broker/dev.ts';
 import {
   DECLARED_LISTENERS,
   dial,
   everyListener,
   listenerNames,
-} from '../../support/broker/every-listener.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { allowInternalErrors } from '../../support/harness/internal-errors.js';
+} from '../../support/broker/every-listener.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
+import { allowInternalErrors } from '../../support/harness/internal-errors.ts';
 
 const PLANT = pathToFileURL(join(import.meta.dirname, 'plant-bugs.ts')).href;
 const WAYS = ['event', 'timer', 'tick', 'rejection', 'write', 'close', 'recursion'];

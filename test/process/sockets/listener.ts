@@ -2,10 +2,10 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, onTestFinished } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { MemoryAccount } from '../../../src/base/memory/account.js';
-import { TcpListener, type TcpListenerOptions } from '../../../src/transport/net/tcp-listener.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { MemoryAccount } from '../../../src/base/memory/account.ts';
+import { TcpListener, type TcpListenerOptions } from '../../../src/transport/net/tcp-listener.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 export const HOST = '127.0.0.1';
 

@@ -5,14 +5,14 @@ import { createServer, type Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { holderOf } from '../../../src/base/memory/holder.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { dialledName, guessDialledHost } from '../../../src/transport/net/certificate-hosts.js';
-import { inputOf } from '../../../src/transport/net/connection-input.js';
-import { writeOutput } from '../../../src/transport/net/socket-memory.js';
-import { isSecure, peerNameOf, type TlsSource } from '../../../src/transport/net/tls-gate.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { closeOf, expectToCarry, HOST, startListener } from './listener.js';
+import { holderOf } from '../../../src/base/memory/holder.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { dialledName, guessDialledHost } from '../../../src/transport/net/certificate-hosts.ts';
+import { inputOf } from '../../../src/transport/net/connection-input.ts';
+import { writeOutput } from '../../../src/transport/net/socket-memory.ts';
+import { isSecure, peerNameOf, type TlsSource } from '../../../src/transport/net/tls-gate.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { closeOf, expectToCarry, HOST, startListener } from './listener.ts';
 
 const MIB = 2 ** 20;
 /** More than the kernel's buffers of both ends take. */

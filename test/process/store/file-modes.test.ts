@@ -2,12 +2,12 @@ import { chmodSync, lstatSync, mkdirSync, readdirSync, writeFileSync } from 'nod
 import fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { readHolder } from '../../../src/journal/disk/lock/lock-holder.js';
-import { runCli } from '../../support/broker/cli.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { startServer } from '../../support/broker/server.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { readHolder } from '../../../src/journal/disk/lock/lock-holder.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
 
 const modeOf = (path: string): string => (lstatSync(path).mode & 0o777).toString(8);
 

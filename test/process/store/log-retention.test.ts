@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startServer } from '../../support/broker/server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startServer } from '../../support/broker/server.ts';
 
 const [used, made, own] = [channelName('used'), channelName('made'), channelName('own')];
 

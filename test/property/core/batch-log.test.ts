@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import type { BatchKind, StoredBatch } from '../../../src/core/batch-types.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { exportState, importState } from '../../../src/core/recovery/portable.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import type { BatchKind, StoredBatch } from '../../../src/core/batch-types.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { exportState, importState } from '../../../src/core/recovery/portable.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
 import {
   BATCH_LOG as channel,
   batchOf,
@@ -14,11 +14,11 @@ import {
   committedRecords,
   createBatchLog,
   readAll,
-} from '../../support/core/batches.js';
-import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.js';
-import { indexVariants } from '../../support/core/tiny-pages.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.js';
+} from '../../support/core/batches.ts';
+import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.ts';
+import { indexVariants } from '../../support/core/tiny-pages.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 
 const producer = fc.integer({ min: 0, max: 2 });
 const write = fc.oneof(

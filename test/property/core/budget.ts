@@ -1,5 +1,5 @@
 import { interruptAfterTimeLimit } from 'fast-check';
-import { scaled, seedOr } from '../../support/harness/switches.js';
+import { scaled, seedOr } from '../../support/harness/switches.ts';
 
 /** The run count and seed of the property tests. The seed is fixed, so that only a code change can make a test fail. */
 export const RUNS = scaled(150);

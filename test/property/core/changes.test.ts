@@ -1,16 +1,16 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { openBroker } from '../../../src/core/broker.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { BrokerError } from '../../../src/core/errors.js';
-import type { Change } from '../../../src/core/registry/types.js';
-import type { MemoryImage } from '../../../src/journal/memory/index.js';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { Random } from '../../support/harness/random.js';
-import { randomFrom } from '../../support/harness/random.js';
-import { RUNS, SEED } from './budget.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { openBroker } from '../../../src/core/broker.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { BrokerError } from '../../../src/core/errors.ts';
+import type { Change } from '../../../src/core/registry/types.ts';
+import type { MemoryImage } from '../../../src/journal/memory/index.ts';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { Random } from '../../support/harness/random.ts';
+import { randomFrom } from '../../support/harness/random.ts';
+import { RUNS, SEED } from './budget.ts';
 
 const KINDS = ['thing', 'other'];
 const KEYS = ['a', 'b', 'c'];

@@ -1,4 +1,4 @@
-import type { LeaseToken } from '../../../src/core/queue-types.js';
+import type { LeaseToken } from '../../../src/core/queue-types.ts';
 
 export const DELIVERY_LIMIT = 3;
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { assertParameters, inTime, RUNS, SEED, TIME_BUDGET_MS } from './budget.js';
-import { CommitRun } from './commit-run.js';
-import { commitSteps } from './commit-steps.js';
+import { assertParameters, inTime, RUNS, SEED, TIME_BUDGET_MS } from './budget.ts';
+import { CommitRun } from './commit-run.ts';
+import { commitSteps } from './commit-steps.ts';
 
 const options = fc.record({ isCold: fc.boolean(), isRouted: fc.boolean(), hasDedup: fc.boolean() });
 

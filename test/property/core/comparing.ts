@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import type { Delivery, LeaseToken } from '../../../src/core/queue-types.js';
-import type { Inside, Seen } from '../../support/core/inside.js';
-import { readLabel } from '../../support/core/inside.js';
-import type { QueueModel } from './queue-model.js';
-import { baseOf, isGroup } from './queue-model.js';
-import { same, seenOf, shortOf } from './queue-views.js';
+import type { Delivery, LeaseToken } from '../../../src/core/queue-types.ts';
+import type { Inside, Seen } from '../../support/core/inside.ts';
+import { readLabel } from '../../support/core/inside.ts';
+import type { QueueModel } from './queue-model.ts';
+import { baseOf, isGroup } from './queue-model.ts';
+import { same, seenOf, shortOf } from './queue-views.ts';
 
 export interface Handed {
   readonly delivery: Delivery;

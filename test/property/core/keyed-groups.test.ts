@@ -1,15 +1,15 @@
 /* Queues whose messages name their own groups, through changes of settings, checkpoints and crashes, with bodies on disk. */
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { NO_TAGS, type Translator } from '../../../src/core/message.js';
-import type { Consumer, Delivery, QueueSettings, Settlement } from '../../../src/core/queue-types.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
-import { randomFrom, type Random } from '../../support/harness/random.js';
-import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { NO_TAGS, type Translator } from '../../../src/core/message.ts';
+import type { Consumer, Delivery, QueueSettings, Settlement } from '../../../src/core/queue-types.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
+import { randomFrom, type Random } from '../../support/harness/random.ts';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
 
 const QUEUE = channelName('q');
 const NAMED = channelName('named');

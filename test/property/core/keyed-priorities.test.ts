@@ -1,13 +1,13 @@
 /* A queue that gets or loses its groups over a backlog must deliver as one that was declared with its final settings. */
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { NO_TAGS, type MessagePolicy, type Translator } from '../../../src/core/message.js';
-import type { Delivery, QueueSettings } from '../../../src/core/queue-types.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { NO_TAGS, type MessagePolicy, type Translator } from '../../../src/core/message.ts';
+import type { Delivery, QueueSettings } from '../../../src/core/queue-types.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 const channel = channelName('q');
 const GROUPS = { groupKey: { protocol: 'test', defaultKey: '' } };

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { LogSettings, StartPosition } from '../../../src/core/log-types.js';
+import type { LogSettings, StartPosition } from '../../../src/core/log-types.ts';
 
 export type LogName = 'one' | 'two';
 

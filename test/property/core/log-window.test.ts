@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { exportState, importState } from '../../../src/core/recovery/portable.js';
-import type { WindowOutcome } from '../../../src/core/window-types.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
-import { batchOf } from '../../support/core/batches.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { exportState, importState } from '../../../src/core/recovery/portable.ts';
+import type { WindowOutcome } from '../../../src/core/window-types.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
+import { batchOf } from '../../support/core/batches.ts';
 import {
   createWindow,
   deadOffsets,
@@ -18,8 +18,8 @@ import {
   settle,
   sharingFormat,
   WINDOW,
-} from '../../support/core/windows.js';
-import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.js';
+} from '../../support/core/windows.ts';
+import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.ts';
 
 const count = fc.integer({ min: 1, max: 6 });
 const holder = fc.constantFrom('a', 'b');

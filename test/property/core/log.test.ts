@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
-import { LogRun } from './log-run.js';
-import { logSteps } from './log-steps.js';
-import { indexVariants } from '../../support/core/tiny-pages.js';
+import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.ts';
+import { LogRun } from './log-run.ts';
+import { logSteps } from './log-steps.ts';
+import { indexVariants } from '../../support/core/tiny-pages.ts';
 
 describe(`logs against their model (seed ${SEED})`, () => {
   it.each(indexVariants(true))(

@@ -1,22 +1,22 @@
 import { expect } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 import type {
   Consumer,
   Delivery,
   DispatchMode,
   QueueSettings,
   Settlement,
-} from '../../../src/core/queue-types.js';
-import type { MemoryImage } from '../../../src/journal/memory/index.js';
-import { forgetInside, inside, readLabel, type Inside, type Seen } from '../../support/core/inside.js';
-import { WatchedJournal } from '../../support/core/watched-journal.js';
-import { Promises } from './promises.js';
-import { TINY_PAGES } from '../../support/core/tiny-pages.js';
+} from '../../../src/core/queue-types.ts';
+import type { MemoryImage } from '../../../src/journal/memory/index.ts';
+import { forgetInside, inside, readLabel, type Inside, type Seen } from '../../support/core/inside.ts';
+import { WatchedJournal } from '../../support/core/watched-journal.ts';
+import { Promises } from './promises.ts';
+import { TINY_PAGES } from '../../support/core/tiny-pages.ts';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const LIMITS = { checkpointEveryBytes: 4096, cleanBelowShare: 0.6, cleanBytesPerRound: 8192 };

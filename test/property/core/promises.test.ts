@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { it } from 'vitest';
-import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
-import { PromisesRun, type PromiseStep } from './promises-run.js';
+import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.ts';
+import { PromisesRun, type PromiseStep } from './promises-run.ts';
 
 const KINDS: Readonly<Record<PromiseStep['do'], number>> = {
   send: 14,

@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Delivery } from '../../../src/core/queue-types.js';
-import { audit, type Claim } from '../../support/history/named-history.js';
-import { readLabel, type Seen } from '../../support/core/inside.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import { audit, type Claim } from '../../support/history/named-history.ts';
+import { readLabel, type Seen } from '../../support/core/inside.ts';
 
 /** What the broker has promised about a message. */
 interface Said {

@@ -1,5 +1,5 @@
-import type { DeadLetterReason, QueueSettings } from '../../../src/core/queue-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../../src/core/queue-types.js';
+import type { DeadLetterReason, QueueSettings } from '../../../src/core/queue-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../../src/core/queue-types.ts';
 
 /** One message as the rules say it should be. Times are Unix ms; 0 = none. */
 export interface ModelMessage {

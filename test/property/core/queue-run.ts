@@ -1,16 +1,16 @@
 import { expect } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import type { Consumer, LeaseToken } from '../../../src/core/queue-types.js';
-import type { ModelMessage, ModelSend } from './queue-model.js';
-import { baseOf, isGroup } from './queue-model.js';
-import { readLabel } from '../../support/core/inside.js';
-import type { Handed } from './comparing.js';
-import type { Consuming, Wait } from './queue-rig.js';
-import { QueueRig, TICK_MS } from './queue-rig.js';
-import type { SettleShape, Step } from './queue-steps.js';
-import { QUEUES, VARIANTS } from './queue-steps.js';
-import { outgoing, settlementOf } from './queue-views.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { Consumer, LeaseToken } from '../../../src/core/queue-types.ts';
+import type { ModelMessage, ModelSend } from './queue-model.ts';
+import { baseOf, isGroup } from './queue-model.ts';
+import { readLabel } from '../../support/core/inside.ts';
+import type { Handed } from './comparing.ts';
+import type { Consuming, Wait } from './queue-rig.ts';
+import { QueueRig, TICK_MS } from './queue-rig.ts';
+import type { SettleShape, Step } from './queue-steps.ts';
+import { QUEUES, VARIANTS } from './queue-steps.ts';
+import { outgoing, settlementOf } from './queue-views.ts';
 
 /** Drives a broker and its model through the same steps and compares them after each. */
 export class QueueRun extends QueueRig {

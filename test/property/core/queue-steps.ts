@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
-import type { QueueSettings } from '../../../src/core/queue-types.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
+import type { QueueSettings } from '../../../src/core/queue-types.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
 
 /** The steps of a run. A number called `pick` chooses among whatever exists when the step runs. */
 export type Step =

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
-import type { Settlement } from '../../../src/core/queue-types.js';
-import type { Seen } from '../../support/core/inside.js';
-import type { ModelMessage, ModelSend } from './queue-model.js';
-import type { SettleShape } from './queue-steps.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
+import type { Settlement } from '../../../src/core/queue-types.ts';
+import type { Seen } from '../../support/core/inside.ts';
+import type { ModelMessage, ModelSend } from './queue-model.ts';
+import type { SettleShape } from './queue-steps.ts';
 
 /** `toEqual` is the most expensive call here, so it runs only when there is a difference to show. */
 export function same(found: object, expected: object): void {

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, it } from 'vitest';
-import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.js';
-import { QueueRun } from './queue-run.js';
-import type { Step } from './queue-steps.js';
-import { calmSteps, roughSteps, shapingSteps } from './queue-steps.js';
+import { assertParameters, inTime, SEED, TIME_BUDGET_MS } from './budget.ts';
+import { QueueRun } from './queue-run.ts';
+import type { Step } from './queue-steps.ts';
+import { calmSteps, roughSteps, shapingSteps } from './queue-steps.ts';
 
 async function check(steps: readonly Step[], cold: boolean): Promise<void> {
   const run = new QueueRun();

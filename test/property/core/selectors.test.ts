@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { startServer } from '../../support/broker/server.js';
-import { MemoryJournal } from '../../../src/journal/memory/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import type { Delivery, MessageSelector } from '../../../src/core/queue-types.js';
+import { startServer } from '../../support/broker/server.ts';
+import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import type { Delivery, MessageSelector } from '../../../src/core/queue-types.ts';
 
 const LEASE = { waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } } as const;
 const RELEASE = { kind: 'nack', cause: 'failed', to: 'origin' } as const;

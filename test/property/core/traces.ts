@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Seen } from '../../support/core/inside.js';
+import type { Seen } from '../../support/core/inside.ts';
 
 /**
  * Where a message would be after a crash, and since when. `mark` counts the journal's syncs, and -1 means known to be

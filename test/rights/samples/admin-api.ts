@@ -1,5 +1,5 @@
-import { ADMIN_RIGHTS } from '../../../src/ops/api/security/rights.js';
-import { api, create } from '../http.js';
+import { ADMIN_RIGHTS } from '../../../src/ops/api/security/rights.ts';
+import { api, create } from '../http.ts';
 import {
   audited,
   failing,
@@ -11,13 +11,13 @@ import {
   witnessed,
   type Protocol,
   type Step,
-} from '../sample.js';
-import { readConnections } from '../state.js';
-import { replyQueue, TEMPORARY } from './amqp.js';
-import { committed, withRecord } from './kafka.js';
-import { RESOURCE_SAMPLES } from './resource-kinds.js';
-import { register } from './schema-registry.js';
-import { sendText } from './sns.js';
+} from '../sample.ts';
+import { readConnections } from '../state.ts';
+import { replyQueue, TEMPORARY } from './amqp.ts';
+import { committed, withRecord } from './kafka.ts';
+import { RESOURCE_SAMPLES } from './resource-kinds.ts';
+import { register } from './schema-registry.ts';
+import { sendText } from './sns.ts';
 
 const messages = { messages: [{ body: '$secret' }] };
 const send = api('POST queues/$a/messages', messages);

@@ -1,10 +1,10 @@
 import { connect, type Channel } from 'amqplib';
-import { AMQP_RIGHTS } from '../../../src/connectors/amqp/channel/rights.js';
-import { STOMP_RIGHTS } from '../../../src/connectors/amqp/stomp/rights.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
-import { api, create } from '../http.js';
-import { audited, format, guarded, held, keep, open, step, type Protocol, type Step } from '../sample.js';
-import type { Caller } from '../scene.js';
+import { AMQP_RIGHTS } from '../../../src/connectors/amqp/channel/rights.ts';
+import { STOMP_RIGHTS } from '../../../src/connectors/amqp/stomp/rights.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
+import { api, create } from '../http.ts';
+import { audited, format, guarded, held, keep, open, step, type Protocol, type Step } from '../sample.ts';
+import type { Caller } from '../scene.ts';
 
 export const A = 'amqp.default.$a';
 export const B = 'amqp.default.$b';

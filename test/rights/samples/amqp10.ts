@@ -1,10 +1,10 @@
-import { LINK_RIGHTS, NODE_RIGHTS } from '../../../src/connectors/amqp/amqp10/rights.js';
-import { LINK_RIGHTS as KUBEMQ_RIGHTS } from '../../../src/connectors/native/rights.js';
-import { of, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
-import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
-import { audited, format, guarded, open, step, type Protocol, type Step } from '../sample.js';
-import type { Caller } from '../scene.js';
-import { A, B, bound, ends, filled, replyQueue, TEMPORARY } from './amqp.js';
+import { LINK_RIGHTS, NODE_RIGHTS } from '../../../src/connectors/amqp/amqp10/rights.ts';
+import { LINK_RIGHTS as KUBEMQ_RIGHTS } from '../../../src/connectors/native/rights.ts';
+import { of, type FieldsInput } from '../../../src/transport/amqp10/types/value.ts';
+import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
+import { audited, format, guarded, open, step, type Protocol, type Step } from '../sample.ts';
+import type { Caller } from '../scene.ts';
+import { A, B, bound, ends, filled, replyQueue, TEMPORARY } from './amqp.ts';
 
 export function linkClient(caller: Caller, listener: string): Promise<LinkClient> {
   return caller.reuse('amqp10', async () => {

@@ -3,10 +3,10 @@ import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
-import type { Audit } from '../../../src/connectors/kit/access/declarations.js';
-import { callHttp } from '../http.js';
-import { format, step, type Protocol, type Step } from '../sample.js';
-import type { Caller } from '../scene.js';
+import type { Audit } from '../../../src/connectors/kit/access/declarations.ts';
+import { callHttp } from '../http.ts';
+import { format, step, type Protocol, type Step } from '../sample.ts';
+import type { Caller } from '../scene.ts';
 
 const REGION = 'kubemq';
 

@@ -1,8 +1,8 @@
-import { CLOUD_EVENT_ROUTES } from '../../../src/connectors/native/cloud-events/routes.js';
-import { NATIVE_RIGHTS, type NativeMethod } from '../../../src/connectors/native/rights.js';
-import { callHttp, httpApi } from '../http.js';
-import { audited, failing, guarded, open, step, type Protocol, type Step } from '../sample.js';
-import { replyQueue, TEMPORARY } from './amqp.js';
+import { CLOUD_EVENT_ROUTES } from '../../../src/connectors/native/cloud-events/routes.ts';
+import { NATIVE_RIGHTS, type NativeMethod } from '../../../src/connectors/native/rights.ts';
+import { callHttp, httpApi } from '../http.ts';
+import { audited, failing, guarded, open, step, type Protocol, type Step } from '../sample.ts';
+import { replyQueue, TEMPORARY } from './amqp.ts';
 
 const call = httpApi('native-rest', '');
 

@@ -1,7 +1,7 @@
-import { EVENTBRIDGE_OPERATIONS } from '../../../src/connectors/aws/events/requests.js';
-import { SCHEDULER_OPERATIONS } from '../../../src/connectors/aws/scheduler/operations/index.js';
-import { failing, filtered, guarded, keep, open, until, type Protocol } from '../sample.js';
-import { arn, declarations, events, explain, scheduler } from './aws.js';
+import { EVENTBRIDGE_OPERATIONS } from '../../../src/connectors/aws/events/requests.ts';
+import { SCHEDULER_OPERATIONS } from '../../../src/connectors/aws/scheduler/operations/index.ts';
+import { failing, filtered, guarded, keep, open, until, type Protocol } from '../sample.ts';
+import { arn, declarations, events, explain, scheduler } from './aws.ts';
 
 const Tags = [{ Key: 'note', Value: '$secret' }];
 const tagging = { Tags: [{ Key: 'x', Value: 'y' }], TagKeys: ['note'] };

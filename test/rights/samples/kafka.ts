@@ -1,10 +1,10 @@
-import { HANDLERS } from '../../../src/connectors/kafka/requests/index.js';
-import { KAFKA_RIGHTS } from '../../../src/connectors/kafka/session/declarations.js';
-import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
-import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/gen/error-codes.js';
-import type { Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
+import { HANDLERS } from '../../../src/connectors/kafka/requests/index.ts';
+import { KAFKA_RIGHTS } from '../../../src/connectors/kafka/session/declarations.ts';
+import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.ts';
+import type { ApiName, Requests } from '../../../src/connectors/kafka/wire/codec.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/gen/error-codes.ts';
+import type { Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
 import {
   audited,
   failing,
@@ -17,9 +17,9 @@ import {
   witnessed,
   type Protocol,
   type Step,
-} from '../sample.js';
-import { SECRET, type Caller } from '../scene.js';
-import { scramCredential } from '../../support/protocol-helpers/kafka-logins.js';
+} from '../sample.ts';
+import { SECRET, type Caller } from '../scene.ts';
+import { scramCredential } from '../../support/protocol-helpers/kafka-logins.ts';
 
 async function logIn(caller: Caller): Promise<KafkaWireClient> {
   const client = await KafkaWireClient.connect(caller.port('kafka'));

@@ -1,9 +1,9 @@
 import type { IConnectPacket, Packet } from 'mqtt-packet';
-import { MQTT_RIGHTS } from '../../../src/connectors/mqtt/topics/declarations.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { api } from '../http.js';
-import { format, guarded, held, open, step, witnessed, type Protocol, type Step } from '../sample.js';
-import type { Caller } from '../scene.js';
+import { MQTT_RIGHTS } from '../../../src/connectors/mqtt/topics/declarations.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { api } from '../http.ts';
+import { format, guarded, held, open, step, witnessed, type Protocol, type Step } from '../sample.ts';
+import type { Caller } from '../scene.ts';
 
 const FIRST_ERROR_CODE = 0x80;
 

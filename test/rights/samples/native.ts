@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { WebSocket } from 'ws';
-import { MANAGEMENT_CHANNEL } from '../../../src/connectors/native/channels/manage-channels.js';
-import { CHANNEL_RIGHTS, NATIVE_RIGHTS } from '../../../src/connectors/native/rights.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
+import { MANAGEMENT_CHANNEL } from '../../../src/connectors/native/channels/manage-channels.ts';
+import { CHANNEL_RIGHTS, NATIVE_RIGHTS } from '../../../src/connectors/native/rights.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 import {
   audited,
   eventually,
@@ -15,9 +15,9 @@ import {
   step,
   type Protocol,
   type Step,
-} from '../sample.js';
-import type { Caller } from '../scene.js';
-import { replyQueue, TEMPORARY } from './amqp.js';
+} from '../sample.ts';
+import type { Caller } from '../scene.ts';
+import { replyQueue, TEMPORARY } from './amqp.ts';
 
 function clientOf(caller: Caller): NativeClient {
   const client = caller.reuse(

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { fromBinary, fromJson, toBinary, toJson, type JsonObject } from '@bufbuild/protobuf';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { PUBSUB_ACCESS } from '../../../src/connectors/gcp/requests/declarations.js';
-import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.js';
-import { callOf, METHODS } from '../../clients/security/pubsub-calls.js';
-import { callHttp } from '../http.js';
+import { PUBSUB_ACCESS } from '../../../src/connectors/gcp/requests/declarations.ts';
+import { REST_ROUTES } from '../../../src/connectors/gcp/rest/routes.ts';
+import { callOf, METHODS } from '../../clients/security/pubsub-calls.ts';
+import { callHttp } from '../http.ts';
 import {
   audited,
   filtered,
@@ -15,7 +15,7 @@ import {
   type Protocol,
   type Sample,
   type Step,
-} from '../sample.js';
+} from '../sample.ts';
 
 function rest(name: string, request: JsonObject): Step {
   return step(name, request, (caller, input) => {

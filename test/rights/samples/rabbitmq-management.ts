@@ -1,5 +1,5 @@
-import { allRoutes } from '../../../src/connectors/amqp/management/routes/index.js';
-import { httpApi } from '../http.js';
+import { allRoutes } from '../../../src/connectors/amqp/management/routes/index.ts';
+import { httpApi } from '../http.ts';
 import {
   audited,
   failing,
@@ -10,8 +10,8 @@ import {
   until,
   type Protocol,
   type Step,
-} from '../sample.js';
-import { A, B, bound, consume, ends, exchange, filled, queue, replyQueue, TEMPORARY } from './amqp.js';
+} from '../sample.ts';
+import { A, B, bound, consume, ends, exchange, filled, queue, replyQueue, TEMPORARY } from './amqp.ts';
 
 const call = httpApi('amqp-management', '/api/');
 const gets = (paths: string): Step[] => paths.split(/\s+/).map((path) => call(`GET ${path}`));

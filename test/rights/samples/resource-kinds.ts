@@ -1,8 +1,8 @@
 /* Each kind of resource, through the admin API. */
-import { api, create, httpApi } from '../http.js';
-import { guarded, type Sample, type Step } from '../sample.js';
-import { A, B, ends } from './amqp.js';
-import { committed } from './kafka.js';
+import { api, create, httpApi } from '../http.ts';
+import { guarded, type Sample, type Step } from '../sample.ts';
+import { A, B, ends } from './amqp.ts';
+import { committed } from './kafka.ts';
 
 interface Kind {
   readonly toCreate: string;

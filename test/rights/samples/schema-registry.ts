@@ -1,6 +1,6 @@
-import { REGISTRY_RIGHTS } from '../../../src/connectors/kafka/schema-registry/http/rights.js';
-import { httpApi } from '../http.js';
-import { failing, filtered, guarded, keep, open, type Protocol } from '../sample.js';
+import { REGISTRY_RIGHTS } from '../../../src/connectors/kafka/schema-registry/http/rights.ts';
+import { httpApi } from '../http.ts';
+import { failing, filtered, guarded, keep, open, type Protocol } from '../sample.ts';
 
 const TOPIC = 'kafka.$a';
 const call = httpApi('schema-registry', '/');

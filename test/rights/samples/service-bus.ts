@@ -1,10 +1,10 @@
-import { ATOM_RIGHTS, LINK_RIGHTS, NODE_RIGHTS } from '../../../src/connectors/service-bus/access/rights.js';
-import { encodeMessage } from '../../../src/transport/amqp10/message/build.js';
-import { as, of, type FieldsInput } from '../../../src/transport/amqp10/types/value.js';
+import { ATOM_RIGHTS, LINK_RIGHTS, NODE_RIGHTS } from '../../../src/connectors/service-bus/access/rights.ts';
+import { encodeMessage } from '../../../src/transport/amqp10/message/build.ts';
+import { as, of, type FieldsInput } from '../../../src/transport/amqp10/types/value.ts';
 import { Agent } from 'node:http';
 import { ServiceBusAdministrationClient } from '@azure/service-bus';
-import { data } from '../../support/protocol-helpers/amqp10-links.js';
-import { api, create } from '../http.js';
+import { data } from '../../support/protocol-helpers/amqp10-links.ts';
+import { api, create } from '../http.ts';
 import {
   audited,
   failing,
@@ -15,9 +15,9 @@ import {
   step,
   type Protocol,
   type Step,
-} from '../sample.js';
-import type { Caller } from '../scene.js';
-import { linkClient } from './amqp10.js';
+} from '../sample.ts';
+import type { Caller } from '../scene.ts';
+import { linkClient } from './amqp10.ts';
 
 function atom(operation: keyof typeof ATOM_RIGHTS, method: string, ...parameters: unknown[]): Step {
   return step(operation, parameters, async (caller, input) => {

@@ -1,9 +1,9 @@
-import { INSPECTION_ROUTES } from '../../../src/connectors/aws/inspection/routes.js';
-import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.js';
-import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations/index.js';
-import { api } from '../http.js';
-import { audited, failing, filtered, guarded, keep, open, witnessed, type Protocol } from '../sample.js';
-import { arn, declarations, explain, queue, signed, sns, sqs, topic } from './aws.js';
+import { INSPECTION_ROUTES } from '../../../src/connectors/aws/inspection/routes.ts';
+import { SNS_OPERATIONS } from '../../../src/connectors/aws/sns/operations/index.ts';
+import { STS_OPERATIONS } from '../../../src/connectors/aws/sts/operations/index.ts';
+import { api } from '../http.ts';
+import { audited, failing, filtered, guarded, keep, open, witnessed, type Protocol } from '../sample.ts';
+import { arn, declarations, explain, queue, signed, sns, sqs, topic } from './aws.ts';
 
 const on = (operation: string, input: object = {}, name = '$a') =>
   sns(operation, { TopicArn: arn('sns', name), ResourceArn: arn('sns', name), ...input });

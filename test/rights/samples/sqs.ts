@@ -1,6 +1,6 @@
-import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.js';
-import { audited, failing, filtered, guarded, keep, until, type Protocol } from '../sample.js';
-import { arn, declarations, explain, queue, sqs } from './aws.js';
+import { SQS_OPERATIONS } from '../../../src/connectors/aws/sqs/operations/index.ts';
+import { audited, failing, filtered, guarded, keep, until, type Protocol } from '../sample.ts';
+import { arn, declarations, explain, queue, sqs } from './aws.ts';
 
 const on = (operation: string, input: object = {}) => sqs(operation, { QueueUrl: '$a', ...input });
 const redrive = (to: string) => ({

@@ -1,9 +1,9 @@
-import type { Broker } from '../../../src/core/broker-api.js';
-import { BrokerError, type ErrorKind } from '../../../src/core/errors.js';
-import type { SendOutcome } from '../../../src/core/queue-types.js';
-import { Violation } from '../history.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { BrokerError, type ErrorKind } from '../../../src/core/errors.ts';
+import type { SendOutcome } from '../../../src/core/queue-types.ts';
+import { Violation } from '../history.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
 
 const POLL_MS = 30;
 

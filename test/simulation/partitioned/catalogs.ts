@@ -1,6 +1,6 @@
-import type { Catalog } from '../../../src/cluster/catalog/catalog.js';
-import { Violation } from '../history.js';
-import type { Member } from './member.js';
+import type { Catalog } from '../../../src/cluster/catalog/catalog.ts';
+import { Violation } from '../history.ts';
+import type { Member } from './member.ts';
 
 /** Checks that a version names one content, and that no node serves from a catalog that is partly old and partly new. */
 export class Catalogs {

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Change } from '../../../src/core/registry/types.js';
-import { Violation } from '../history.js';
-import { orRefusal, type Calls } from './calls.js';
-import { DEAD } from './channels.js';
-import type { Member } from './member.js';
-import type { Traffic } from './traffic.js';
-import type { PartitionedWorld } from './world.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { Change } from '../../../src/core/registry/types.ts';
+import { Violation } from '../history.ts';
+import { orRefusal, type Calls } from './calls.ts';
+import { DEAD } from './channels.ts';
+import type { Member } from './member.ts';
+import type { Traffic } from './traffic.ts';
+import type { PartitionedWorld } from './world.ts';
 
 const COUNTER = { kind: 'counter', key: 'the one' };
 

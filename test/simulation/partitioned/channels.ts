@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Change } from '../../../src/core/registry/types.js';
-import { FIFO, PLAIN } from '../queues.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { Change } from '../../../src/core/registry/types.ts';
+import { FIFO, PLAIN } from '../queues.ts';
 
 /** Its dead letters and moved messages go to `DEAD`, which is in another partition. */
 export const WORK = 'work' as ChannelName;

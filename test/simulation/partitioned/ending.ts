@@ -1,10 +1,10 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import { Violation } from '../history.js';
-import { TAP, TOPIC } from './channels.js';
-import { keyOf } from './ledger.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import { Violation } from '../history.ts';
+import { TAP, TOPIC } from './channels.ts';
+import { keyOf } from './ledger.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
 
 /**
  * How long the cluster may take to recover, and how long it must then stay healthy. A stream that lost a frame may

@@ -1,7 +1,7 @@
-import type { Delivery } from '../../../src/core/queue-types.js';
-import { Violation } from '../history.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import { Violation } from '../history.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
 
 /** What a leader logs when it no longer waits for a node that is still a member. */
 const GAVE_UP = /^Gave up on /;

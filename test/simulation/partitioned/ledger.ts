@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { StoredMessage } from '../../../src/core/message.js';
-import { History, Violation } from '../history.js';
-import { idOf } from '../node.js';
-import { baseOf, DEAD, WORK } from './channels.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { StoredMessage } from '../../../src/core/message.ts';
+import { History, Violation } from '../history.ts';
+import { idOf } from '../node.ts';
+import { baseOf, DEAD, WORK } from './channels.ts';
 
 /** A message in one channel. A fan-out makes several copies of one message. */
 export interface Copy {

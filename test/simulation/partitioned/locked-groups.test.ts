@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Recovery } from '../../../src/core/recovery/recovery.js';
-import { allowInternalErrors } from '../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
-import { withoutStacks } from '../stacks.js';
-import { PartitionedWorld } from './world.js';
+import { Recovery } from '../../../src/core/recovery/recovery.ts';
+import { allowInternalErrors } from '../../support/harness/internal-errors.ts';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
+import { withoutStacks } from '../stacks.ts';
+import { PartitionedWorld } from './world.ts';
 
 const SEEDS = scaled(15);
 const FIRST_SEED = seedOr(1);

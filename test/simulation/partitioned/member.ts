@@ -1,11 +1,11 @@
-import type { ClusterNode } from '../../../src/cluster/node.js';
-import type { BrokerError } from '../../../src/core/errors.js';
-import type { Consumer } from '../../../src/core/queue-types.js';
-import { Violation } from '../history.js';
-import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.js';
-import type { PartitionedProcess } from './node.js';
-import type { PartitionedWorld } from './world.js';
-import type { Coordinator } from '../../../src/cluster/contract.js';
+import type { ClusterNode } from '../../../src/cluster/node.ts';
+import type { BrokerError } from '../../../src/core/errors.ts';
+import type { Consumer } from '../../../src/core/queue-types.ts';
+import { Violation } from '../history.ts';
+import { FAN_OUT_KIND, SUBSCRIBED, TAP, TOPIC } from './channels.ts';
+import type { PartitionedProcess } from './node.ts';
+import type { PartitionedWorld } from './world.ts';
+import type { Coordinator } from '../../../src/cluster/contract.ts';
 
 /** A node with the state that connectors keep on it for as long as it runs: a log's fan-out and a waiting consumer. */
 export class Member {

@@ -1,7 +1,7 @@
-import { WALL_OFFSET_MS_MAX, type Disaster } from '../disasters.js';
-import type { Changes } from './changes.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
+import { WALL_OFFSET_MS_MAX, type Disaster } from '../disasters.ts';
+import type { Changes } from './changes.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
 
 /**
  * A node has read its clocks within this time. No node could notice a sleep that immediately cancels out a clock jump.

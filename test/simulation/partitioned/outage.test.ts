@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
-import { withoutStacks } from '../stacks.js';
-import { OUTAGE_BUGS } from './bugs.js';
-import { PartitionedWorld } from './world.js';
+import { allowInternalErrors } from '../../support/harness/internal-errors.ts';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
+import { withoutStacks } from '../stacks.ts';
+import { OUTAGE_BUGS } from './bugs.ts';
+import { PartitionedWorld } from './world.ts';
 
 const SEEDS = scaled(24);
 const SEEDS_OF_A_BUG = 60;

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import { TIMES } from '../base-process.js';
-import { Violation } from '../history.js';
-import type { Changes } from './changes.js';
-import { PROBE_PREFIX } from './channels.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import { TIMES } from '../base-process.ts';
+import { Violation } from '../history.ts';
+import type { Changes } from './changes.ts';
+import { PROBE_PREFIX } from './channels.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
 
 /** A send, a receive and an acknowledgement together take less than the node lease, so they cannot have waited for one. */
 const PROBE_MS_MAX = 0.8 * TIMES.leaseMs;

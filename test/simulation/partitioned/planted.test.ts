@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../support/harness/internal-errors.js';
-import { BUGS } from './bugs.js';
-import { PartitionedWorld } from './world.js';
-import { thinned } from '../../support/harness/switches.js';
+import { allowInternalErrors } from '../../support/harness/internal-errors.ts';
+import { BUGS } from './bugs.ts';
+import { PartitionedWorld } from './world.ts';
+import { thinned } from '../../support/harness/switches.ts';
 
 /** A planted bug must show within this many seeds. The rarest shows in one of ten. */
 const SEEDS_OF_A_BUG = 200;

@@ -1,10 +1,10 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Change } from '../../../src/core/registry/types.js';
-import { Violation } from '../history.js';
-import { idOf } from '../node.js';
-import { isStored, orRefusal, type Calls } from './calls.js';
-import { SPARE } from './channels.js';
-import type { PartitionedWorld } from './world.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { Change } from '../../../src/core/registry/types.ts';
+import { Violation } from '../history.ts';
+import { idOf } from '../node.ts';
+import { isStored, orRefusal, type Calls } from './calls.ts';
+import { SPARE } from './channels.ts';
+import type { PartitionedWorld } from './world.ts';
 
 const AGAIN = 'again' as ChannelName;
 const PAUSE_MS_MAX = 150;

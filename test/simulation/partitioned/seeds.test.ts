@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { withoutStacks } from '../stacks.js';
-import { PartitionedWorld } from './world.js';
-import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
+import { withoutStacks } from '../stacks.ts';
+import { PartitionedWorld } from './world.ts';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
 
 /** Fewer than with one partition, because each takes a fifth of a second. */
 const SEEDS = scaled(250);

@@ -1,19 +1,19 @@
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
 import type {
   Delivery,
   LeaseToken,
   ReceiveRequest,
   SendOptions,
   Settlement,
-} from '../../../src/core/queue-types.js';
-import { FIFO, PLAIN } from '../queues.js';
-import { isStored, type Calls } from './calls.js';
-import { ON_CONTROLLER, baseOf, DEAD, GROUP_SEPARATOR, SUBSCRIBED, TOPIC, WORK } from './channels.js';
-import { keyOf, type Copy, type Ledger } from './ledger.js';
-import type { Member } from './member.js';
-import type { PartitionedWorld } from './world.js';
-import { BrokerError } from '../../../src/core/errors.js';
+} from '../../../src/core/queue-types.ts';
+import { FIFO, PLAIN } from '../queues.ts';
+import { isStored, type Calls } from './calls.ts';
+import { ON_CONTROLLER, baseOf, DEAD, GROUP_SEPARATOR, SUBSCRIBED, TOPIC, WORK } from './channels.ts';
+import { keyOf, type Copy, type Ledger } from './ledger.ts';
+import type { Member } from './member.ts';
+import type { PartitionedWorld } from './world.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 
 const SENT_TO = [PLAIN, FIFO, WORK, ON_CONTROLLER];
 const TAKEN_FROM = [...SENT_TO, WORK, DEAD];

@@ -1,9 +1,9 @@
 import { describe, expect, it, vi } from 'vitest';
-import { MessageClock } from '../../../src/cluster/clocks/message-clock.js';
-import { allowInternalErrors } from '../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.js';
-import { withoutStacks } from '../stacks.js';
-import { PartitionedWorld } from './world.js';
+import { MessageClock } from '../../../src/cluster/clocks/message-clock.ts';
+import { allowInternalErrors } from '../../support/harness/internal-errors.ts';
+import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
+import { withoutStacks } from '../stacks.ts';
+import { PartitionedWorld } from './world.ts';
 
 const SEEDS = scaled(50);
 const FIRST_SEED = seedOr(1);

@@ -1,7 +1,7 @@
-import type { Change } from '../../../src/core/registry/types.js';
-import { Violation } from '../history.js';
-import { SET_UP } from './channels.js';
-import type { PartitionedWorld } from './world.js';
+import type { Change } from '../../../src/core/registry/types.ts';
+import { Violation } from '../history.ts';
+import { SET_UP } from './channels.ts';
+import type { PartitionedWorld } from './world.ts';
 
 const HOUR_MS = 3_600_000;
 const JUMP_WITHIN_MS = 2_000;

@@ -1,11 +1,11 @@
-import { ACCEPTED } from '../../../src/transport/amqp10/delivery-state.js';
-import type { Dialect, IncomingLink, OutgoingLink, Sender } from '../../../src/transport/amqp10/dialect.js';
-import { splitMessage } from '../../../src/transport/amqp10/message/sections.js';
-import { messagePieces } from '../../../src/transport/amqp10/message/build.js';
-import { RequestNodes } from '../../../src/transport/amqp10/request-nodes.js';
-import { readPlain } from '../../../src/transport/amqp10/sasl.js';
-import { AmqpError, CONDITIONS } from '../../../src/transport/amqp10/types/errors.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
+import { ACCEPTED } from '../../../src/transport/amqp10/delivery-state.ts';
+import type { Dialect, IncomingLink, OutgoingLink, Sender } from '../../../src/transport/amqp10/dialect.ts';
+import { splitMessage } from '../../../src/transport/amqp10/message/sections.ts';
+import { messagePieces } from '../../../src/transport/amqp10/message/build.ts';
+import { RequestNodes } from '../../../src/transport/amqp10/request-nodes.ts';
+import { readPlain } from '../../../src/transport/amqp10/sasl.ts';
+import { AmqpError, CONDITIONS } from '../../../src/transport/amqp10/types/errors.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
 
 interface Stored {
   readonly bare: Buffer;

@@ -4,8 +4,8 @@ import {
   uuidText,
   type ElementType,
   type Value,
-} from '../../../src/transport/amqp10/types/value.js';
-import type { Mutator } from '../../fuzz/mutator.js';
+} from '../../../src/transport/amqp10/types/value.ts';
+import type { Mutator } from '../../fuzz/mutator.ts';
 
 const fixed = (m: Mutator, length: number): Buffer =>
   Buffer.from(

@@ -1,8 +1,8 @@
-import { BodyBudget } from '../../../src/base/body-budget.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { serveConnection } from '../../../src/transport/amqp10/connection.js';
-import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
+import { BodyBudget } from '../../../src/base/body-budget.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { serveConnection } from '../../../src/transport/amqp10/connection.ts';
+import type { DeliveryState } from '../../../src/transport/amqp10/delivery-state.ts';
 import type {
   AttachAnswer,
   Connection,
@@ -13,12 +13,12 @@ import type {
   Link,
   OutgoingDelivery,
   OutgoingLink,
-} from '../../../src/transport/amqp10/dialect.js';
-import type { Limits } from '../../../src/transport/amqp10/limits.js';
-import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
-import { attachFields, WireClient, type WireAttach } from '../protocol-helpers/amqp10-wire.js';
-import { MemoryStream } from './memory-stream.js';
-import { quietTurns } from '../harness/turns.js';
+} from '../../../src/transport/amqp10/dialect.ts';
+import type { Limits } from '../../../src/transport/amqp10/limits.ts';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.ts';
+import { attachFields, WireClient, type WireAttach } from '../protocol-helpers/amqp10-wire.ts';
+import { MemoryStream } from './memory-stream.ts';
+import { quietTurns } from '../harness/turns.ts';
 
 /** Lets both ends work off what they have. Nothing in a rig waits for I/O, so a fixed number of ticks is enough. */
 export async function settled(): Promise<void> {

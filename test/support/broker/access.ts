@@ -1,23 +1,23 @@
-import { CHANNELS, DESCRIPTORS } from '../../../src/app/serving/connectors.js';
-import { BodyBudget } from '../../../src/base/body-budget.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { MemoryAccount } from '../../../src/base/memory/account.js';
-import { prefixFinder, queueNameCheck } from '../../../src/connectors/kit/channel-prefixes.js';
-import { createClients } from '../../../src/connectors/kit/access/clients.js';
-import { CredentialList } from '../../../src/connectors/kit/access/credential-list.js';
-import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.js';
-import { OpenGate } from '../../../src/core/access/gatekeeper.js';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { openConnector, type ConnectorHost } from '../../../src/app/serving/open-connectors.js';
-import { configFrom } from '../../../src/app/read-config.js';
-import type { Config } from '../../../src/app/settings.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
-import { StrictMode } from '../../../src/core/strict/strict-mode.js';
-import { applyOrFail } from '../../../src/connectors/kit/declaration-steps.js';
-import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.js';
-import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
-import { NodePorts } from '../../../src/app/serving/own-ports.js';
+import { CHANNELS, DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
+import { BodyBudget } from '../../../src/base/body-budget.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { MemoryAccount } from '../../../src/base/memory/account.ts';
+import { prefixFinder, queueNameCheck } from '../../../src/connectors/kit/channel-prefixes.ts';
+import { createClients } from '../../../src/connectors/kit/access/clients.ts';
+import { CredentialList } from '../../../src/connectors/kit/access/credential-list.ts';
+import { NO_IDENTITY } from '../../../src/connectors/kit/access/identity.ts';
+import { OpenGate } from '../../../src/core/access/gatekeeper.ts';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { openConnector, type ConnectorHost } from '../../../src/app/serving/open-connectors.ts';
+import { configFrom } from '../../../src/app/read-config.ts';
+import type { Config } from '../../../src/app/settings.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
+import { StrictMode } from '../../../src/core/strict/strict-mode.ts';
+import { applyOrFail } from '../../../src/connectors/kit/declaration-steps.ts';
+import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.ts';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.ts';
+import { NodePorts } from '../../../src/app/serving/own-ports.ts';
 
 /** What a connector's context holds when there is no security and no observer. */
 export function openAccess(broker: OwnBroker) {

@@ -1,11 +1,11 @@
 import { Readable } from 'node:stream';
 import { expect } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startServer } from './server.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startServer } from './server.ts';
 
 /** Imports a backup into a new store, and starts a broker on it. */
 export async function restore(file: string, connectors: readonly 'aws'[] = []): Promise<RunningBroker> {

@@ -4,13 +4,13 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
-import { configOfSources } from '../../../src/app/read-config.js';
-import { CONNECTOR_SWITCHES, SETTINGS, type Config } from '../../../src/app/settings.js';
-import { ConfigError } from '../../../src/ops/config/load.js';
-import type { Setting } from '../../../src/ops/config/setting.js';
-import { valuesSource } from '../../../src/ops/config/source.js';
-import { temporaryFolder } from '../harness/folder.js';
-import { randomFrom } from '../harness/random.js';
+import { configOfSources } from '../../../src/app/read-config.ts';
+import { CONNECTOR_SWITCHES, SETTINGS, type Config } from '../../../src/app/settings.ts';
+import { ConfigError } from '../../../src/ops/config/load.ts';
+import type { Setting } from '../../../src/ops/config/setting.ts';
+import { valuesSource } from '../../../src/ops/config/source.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import { randomFrom } from '../harness/random.ts';
 
 /** Settings by key. In a text, `$FOLDER` stands for a folder with `FILES`, and `$TARGET` for the address of the test's own server. */
 export type Values = Readonly<Record<string, unknown>>;

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root, run } from '../../deploy/install/project.js';
-import { isBuildFresh } from './process.js';
+import { root, run } from '../../deploy/install/project.ts';
+import { isBuildFresh } from './process.ts';
 
 const BUILD_SCRIPTS = ['build-modules', 'build-bundle', 'build-vendor', 'build-testing-entry'];
 

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
-import { runProgram } from '../../../src/app/cli/program.js';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { urlOf } from './server.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { urlOf } from './server.ts';
 
 export interface CliResult {
   readonly code: number;

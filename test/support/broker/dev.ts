@@ -4,12 +4,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { startPolymq, type RunningBroker } from '../../../src/app/start.js';
-import { temporaryFolder } from '../harness/folder.js';
-import { watchedLog, watchOutput } from '../harness/internal-errors.js';
-import { FREE_HOSTED_PORTS } from './hosted-ports.js';
-import { programArguments } from './process.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import { watchedLog, watchOutput } from '../harness/internal-errors.ts';
+import { FREE_HOSTED_PORTS } from './hosted-ports.ts';
+import { programArguments } from './process.ts';
 
 type Environment = Readonly<Record<string, string>>;
 

@@ -2,12 +2,12 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { configFrom } from '../../../src/app/read-config.js';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
-import type { ListenerDescription } from '../../../src/connectors/kit/descriptor.js';
-import { TestAuthority } from '../harness/certificates.js';
-import { freePort } from '../harness/free-port.js';
-import { EVERY_LISTENER } from './process.js';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
+import type { ListenerDescription } from '../../../src/connectors/kit/descriptor.ts';
+import { TestAuthority } from '../harness/certificates.ts';
+import { freePort } from '../harness/free-port.ts';
+import { EVERY_LISTENER } from './process.ts';
 
 type Listener = Pick<ListenerDescription, 'name' | 'variable' | 'scheme' | 'tls' | 'servedBy'>;
 

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { vi } from 'vitest';
-import type { BrokerProcess } from './process.js';
+import type { BrokerProcess } from './process.ts';
 
 /** Flags that make a broker process write a heap snapshot to `file` on SIGUSR2. */
 export function heapSnapshotFlags(file: string): string[] {

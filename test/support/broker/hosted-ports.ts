@@ -1,5 +1,5 @@
-import { configFrom } from '../../../src/app/read-config.js';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
 
 /** Variables that put every listener whose default port gives way on a free port. Without them, `--all` and `dev` would bind its default port. */
 export const FREE_HOSTED_PORTS: Readonly<Record<string, string>> = Object.fromEntries(

@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
 
 const plain = { definition: { name: 't' }, message: { body: '{}' } };
 

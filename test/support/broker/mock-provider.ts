@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { onTestFinished } from 'vitest';
-import type { Certificate } from '../harness/certificates.js';
+import type { Certificate } from '../harness/certificates.ts';
 
 export interface MockOptions {
   /** The path of the issuer's URL. */

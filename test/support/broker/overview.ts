@@ -1,4 +1,4 @@
-import type { OverviewSources } from '../../../src/ops/overview.js';
+import type { OverviewSources } from '../../../src/ops/overview.ts';
 
 /** Of a broker about which nobody asks. */
 export const NO_SOURCES: OverviewSources = {

@@ -3,9 +3,9 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { watchOutput } from '../harness/internal-errors.js';
-import { inheritedFlags } from '../harness/optimizer.js';
-import { FREE_HOSTED_PORTS } from './hosted-ports.js';
+import { watchOutput } from '../harness/internal-errors.ts';
+import { inheritedFlags } from '../harness/optimizer.ts';
+import { FREE_HOSTED_PORTS } from './hosted-ports.ts';
 
 const root = join(import.meta.dirname, '../../..');
 const built = join(root, 'dist/app/main.js');
@@ -52,9 +52,9 @@ process.on('exit', () => {
   for (const child of living) child.kill('SIGKILL');
 });
 
-/** Arguments for node that run the product: the build when it is as new as the sources, else the sources through tsx. */
+/** Arguments for node that run the product: the build when it is as new as the sources, else the sources. */
 export function programArguments(): readonly string[] {
-  return isBuildFresh() ? [built] : ['--import', 'tsx', join(root, 'src/app/main.ts')];
+  return isBuildFresh() ? [built] : [join(root, 'src/app/main.ts')];
 }
 
 let fresh: boolean | undefined;

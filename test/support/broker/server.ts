@@ -4,11 +4,11 @@ import {
   type ConfigOverrides,
   type RunningBroker,
   type StartOptions,
-} from '../../../src/app/index.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { answerHolderChecksAtOnce } from '../cluster/holder-checks.js';
-import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.js';
-import { temporaryFolder } from '../harness/folder.js';
+} from '../../../src/app/index.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { answerHolderChecksAtOnce } from '../cluster/holder-checks.ts';
+import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.ts';
+import { temporaryFolder } from '../harness/folder.ts';
 
 export type ConnectorName = 'native' | 'aws' | 'gcp' | 'amqp' | 'kafka' | 'service-bus' | 'mqtt';
 

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import type { CliResult } from './cli.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import type { CliResult } from './cli.ts';
 
 /** Runs `polymq store …` in this process. `environment` names the store. */
 export function runStoreCommand(environment: Record<string, string>, ...args: string[]): Promise<CliResult> {

@@ -1,7 +1,7 @@
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { startServer, type ServerOptions } from './server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { startServer, type ServerOptions } from './server.ts';
 
 export interface StrictServer {
   readonly running: RunningBroker;

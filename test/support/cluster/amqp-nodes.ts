@@ -1,12 +1,12 @@
 import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'amqplib';
 import { vi } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../broker/process.js';
-import { startServer, type ServerOptions } from '../broker/server.js';
-import { temporaryFolder } from '../harness/folder.js';
-import type { NatsServers } from './nats-server.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../broker/process.ts';
+import { startServer, type ServerOptions } from '../broker/server.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import type { NatsServers } from './nats-server.ts';
 
 export const PATIENTLY = { timeout: 60_000 };
 

@@ -1,11 +1,11 @@
-import { silentLog } from '../../../src/base/log.js';
-import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.js';
-import { withFeatures } from '../../../src/cluster/features.js';
-import { startCoordinator } from '../../../src/cluster/nats/coordinator.js';
-import { NodeProblems } from '../../../src/cluster/problems.js';
-import { randomFrom } from '../harness/random.js';
-import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.js';
-import { ProcessClock, SimulatedTime, type ClockFaults } from '../simulated/time.js';
+import { silentLog } from '../../../src/base/log.ts';
+import type { AcquiredLeadership, Coordinator } from '../../../src/cluster/contract.ts';
+import { withFeatures } from '../../../src/cluster/features.ts';
+import { startCoordinator } from '../../../src/cluster/nats/coordinator.ts';
+import { NodeProblems } from '../../../src/cluster/problems.ts';
+import { randomFrom } from '../harness/random.ts';
+import { SimulatedBucket, SimulatedBucketClient } from '../simulated/bucket.ts';
+import { ProcessClock, SimulatedTime, type ClockFaults } from '../simulated/time.ts';
 
 export const times = { leaseMs: 1000, beatMs: 200 };
 

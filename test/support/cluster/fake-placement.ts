@@ -1,10 +1,10 @@
-import { BrokerError } from '../../../src/core/errors.js';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   LOCAL_PLACEMENT,
   type NodeStream,
   type Placement,
   type TargetHandlers,
-} from '../../../src/core/ports/placement.js';
+} from '../../../src/core/ports/placement.ts';
 
 /** One direction of a stream. */
 class Pipe {

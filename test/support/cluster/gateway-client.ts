@@ -1,13 +1,13 @@
 // A cluster in memory whose client is on a gateway, and the faults between that gateway and its leader.
 import { onTestFinished, vi } from 'vitest';
-import { MemoryCluster, type MemoryClusterOptions } from './memory-cluster.js';
-import { runClockFast } from '../harness/turns.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.js';
-import type { Delivery } from '../../../src/core/queue-types.js';
-import { SessionWriter } from '../../../src/cluster/remote/protocol.js';
+import { MemoryCluster, type MemoryClusterOptions } from './memory-cluster.ts';
+import { runClockFast } from '../harness/turns.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import { SessionWriter } from '../../../src/cluster/remote/protocol.ts';
 
 export const [channel, LOG, BATCHES, FULL] = ['jobs', 'log', 'batches', 'full'].map((name) =>
   channelName(name),

@@ -1,4 +1,4 @@
-import { HolderChecks } from '../../../src/cluster/holder-checks.js';
+import { HolderChecks } from '../../../src/cluster/holder-checks.ts';
 
 /**
  * A lease that went to another node expires when that node has answered a ping. A test that moves its clock expects the lease to have

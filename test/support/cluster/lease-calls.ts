@@ -1,14 +1,14 @@
 // Every call of the broker that acts on a lease or a lock. The tables take their keys from the product's types, so a new call does not
 // compile until it has a case here.
-import type { BatchLogs } from '../../../src/core/batch-types.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { CommittedOutcome } from '../../../src/core/commit-types.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { requeue } from '../../../src/core/lease-ends.js';
-import type { GroupLock, GroupLocks } from '../../../src/core/lock-types.js';
-import type { LeaseToken, Settlement } from '../../../src/core/queue-types.js';
-import type { WindowName, WindowOutcome } from '../../../src/core/window-types.js';
+import type { BatchLogs } from '../../../src/core/batch-types.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { CommittedOutcome } from '../../../src/core/commit-types.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { requeue } from '../../../src/core/lease-ends.ts';
+import type { GroupLock, GroupLocks } from '../../../src/core/lock-types.ts';
+import type { LeaseToken, Settlement } from '../../../src/core/queue-types.ts';
+import type { WindowName, WindowOutcome } from '../../../src/core/window-types.ts';
 
 export const LEASE_MS = 10_000;
 /** Longer than any test's pause. */

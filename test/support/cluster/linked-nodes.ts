@@ -1,17 +1,17 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { deferred, type Deferred } from '../../../src/base/deferred.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import type { Bus, BusStream } from '../../../src/cluster/contract.js';
-import type { Partition } from '../../../src/cluster/partitions/partition.js';
-import type { LinkLimits } from '../../../src/cluster/remote/limits.js';
-import { Links } from '../../../src/cluster/remote/links.js';
-import { servePartitions } from '../../../src/cluster/remote/partition-server.js';
-import { attachPartition } from '../../../src/cluster/remote/remote-partition.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import type { Translator } from '../../../src/core/message.js';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import { MemoryBus } from './memory-bus.js';
-import { quietTurns } from '../harness/turns.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { deferred, type Deferred } from '../../../src/base/deferred.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import type { Bus, BusStream } from '../../../src/cluster/contract.ts';
+import type { Partition } from '../../../src/cluster/partitions/partition.ts';
+import type { LinkLimits } from '../../../src/cluster/remote/limits.ts';
+import { Links } from '../../../src/cluster/remote/links.ts';
+import { servePartitions } from '../../../src/cluster/remote/partition-server.ts';
+import { attachPartition } from '../../../src/cluster/remote/remote-partition.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import type { Translator } from '../../../src/core/message.ts';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import { MemoryBus } from './memory-bus.ts';
+import { quietTurns } from '../harness/turns.ts';
 
 /** Waits enough ticks for everything in transit between two in-memory nodes to arrive. */
 export async function quiet(): Promise<void> {

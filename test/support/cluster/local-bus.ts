@@ -1,5 +1,5 @@
-import { BrokerError } from '../../../src/core/errors.js';
-import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { Bus, BusHandlers, BusStream, Member } from '../../../src/cluster/contract.ts';
 
 /** The bus of a single node. Services can be registered, but there is no other node to call. */
 export class LocalBus implements Bus {

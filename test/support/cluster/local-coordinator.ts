@@ -1,4 +1,4 @@
-import type { AcquiredLeadership, Coordinator, LeaseTerm, Member } from '../../../src/cluster/contract.js';
+import type { AcquiredLeadership, Coordinator, LeaseTerm, Member } from '../../../src/cluster/contract.ts';
 
 /**
  * The coordinator of a single node, which acquires every leadership that it does not hold already. Epochs start at the

@@ -1,13 +1,13 @@
-import { deferred, type Deferred } from '../../../src/base/deferred.js';
+import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import {
   PING_SERVICE,
   type Bus,
   type BusHandlers,
   type BusStream,
   type Member,
-} from '../../../src/cluster/contract.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { missingService } from '../../../src/cluster/features.js';
+} from '../../../src/cluster/contract.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { missingService } from '../../../src/cluster/features.ts';
 
 /** A writer blocks when this many chunks are unread. */
 const UNREAD_MAX = 4;

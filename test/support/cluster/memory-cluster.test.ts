@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { MemoryCluster, type MemoryNode } from './memory-cluster.js';
-import { passTime } from '../harness/finish.js';
-import { runClockFast } from '../harness/turns.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { MemoryCluster, type MemoryNode } from './memory-cluster.ts';
+import { passTime } from '../harness/finish.ts';
+import { runClockFast } from '../harness/turns.ts';
 
 const ENDS = {
   'a stop': (cluster: MemoryCluster) => cluster.stop(),

@@ -1,18 +1,18 @@
 import { setTimeout } from 'node:timers/promises';
-import { SystemClock, type Clock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { silentLog } from '../../../src/base/log.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../../../src/cluster/contract.js';
-import { withFeatures } from '../../../src/cluster/features.js';
-import { ClusterNode, type NodeParts } from '../../../src/cluster/node.js';
-import { leadershipNameOf } from '../../../src/cluster/partitions/leadership-name.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../../../src/core/ports/placement.js';
-import { MemoryBus } from './memory-bus.js';
-import { WatchedJournal } from '../core/watched-journal.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
+import { SystemClock, type Clock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import type { AcquiredLeadership, Coordinator, Member, MemberAbout } from '../../../src/cluster/contract.ts';
+import { withFeatures } from '../../../src/cluster/features.ts';
+import { ClusterNode, type NodeParts } from '../../../src/cluster/node.ts';
+import { leadershipNameOf } from '../../../src/cluster/partitions/leadership-name.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import type { RoutingTarget } from '../../../src/core/ports/placement.ts';
+import { MemoryBus } from './memory-bus.ts';
+import { WatchedJournal } from '../core/watched-journal.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
 
 /** Short, so that nodes poll often. Leases never expire in this cluster. */
 const LEASE_MS = 40;

@@ -1,5 +1,5 @@
-import { BrokerError } from '../../../src/core/errors.js';
-import type { NodeBus } from '../../../src/core/ports/node-bus.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { NodeBus } from '../../../src/core/ports/node-bus.ts';
 
 /** Nodes in one process whose services reach each other. */
 export class MemoryNodes {

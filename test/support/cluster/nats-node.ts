@@ -1,8 +1,8 @@
 import { onTestFinished } from 'vitest';
-import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.js';
-import type { StartOptions } from '../../../src/app/start.js';
-import type { Log, LogFields } from '../../../src/base/log.js';
-import { watchedLog } from '../harness/internal-errors.js';
+import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.ts';
+import type { StartOptions } from '../../../src/app/start.ts';
+import type { Log, LogFields } from '../../../src/base/log.ts';
+import { watchedLog } from '../harness/internal-errors.ts';
 
 export type NatsSettings = NonNullable<ConfigOverrides['nats']>;
 type KafkaSettings = NonNullable<NonNullable<ConfigOverrides['connectors']>['kafka']>;

@@ -3,9 +3,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { temporaryFolder } from '../harness/folder.js';
-import { natsServer, natsVersion, oldNatsServer } from '../harness/foreign.js';
-import { freePorts } from '../harness/free-port.js';
+import { temporaryFolder } from '../harness/folder.ts';
+import { natsServer, natsVersion, oldNatsServer } from '../harness/foreign.ts';
+import { freePorts } from '../harness/free-port.ts';
 
 /** Why tests with a real NATS server cannot run here, or undefined. */
 export const natsMissing: string | undefined =

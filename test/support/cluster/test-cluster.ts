@@ -2,26 +2,26 @@ import { createHash } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
-import { ClusterRoot } from '../../../src/app/cluster/root.js';
-import type { LiveStats } from '../../../src/core/live/types.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import type { RoutingTarget } from '../../../src/core/ports/placement.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import type { Log } from '../../../src/base/log.js';
-import type { Address } from '../../../src/connectors/kit/connector.js';
-import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.js';
-import { withReleasedNames } from '../../../src/app/released-names.js';
+import { ClusterRoot } from '../../../src/app/cluster/root.ts';
+import type { LiveStats } from '../../../src/core/live/types.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import type { RoutingTarget } from '../../../src/core/ports/placement.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import type { Log } from '../../../src/base/log.ts';
+import type { Address } from '../../../src/connectors/kit/connector.ts';
+import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.ts';
+import { withReleasedNames } from '../../../src/app/released-names.ts';
 import {
   createInstance,
   startPolymq,
   type Instance,
   type RunningBroker,
   type StartOptions,
-} from '../../../src/app/start.js';
-import { watchedLog } from '../harness/internal-errors.js';
-import { startLoadBalancer, type LoadBalancer } from './load-balancer.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
+} from '../../../src/app/start.ts';
+import { watchedLog } from '../harness/internal-errors.ts';
+import { startLoadBalancer, type LoadBalancer } from './load-balancer.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
 
 /** What `npm run test:cluster` passes to the tests, as JSON in POLYMQ_TEST_CLUSTER. */
 export interface TestCluster {

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { MessageEvent, MessageEvents } from '../../../src/core/ports/observer.js';
+import type { MessageEvent, MessageEvents } from '../../../src/core/ports/observer.ts';
 
 /** An event with its content copied. */
 type Recorded = MessageEvent & { readonly body?: string; readonly attributes?: Record<string, string> };

@@ -1,9 +1,9 @@
 /** A small online shop in all four protocols, for the console's tests and screenshots. */
 import { randomInt } from 'node:crypto';
 import { connect, type ChannelModel } from 'amqplib';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { urlOf } from '../broker/server.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { urlOf } from '../broker/server.ts';
 
 /** The dev profile on free loopback ports. */
 export const SHOP_CONFIG: ConfigOverrides = {

@@ -1,9 +1,9 @@
-import { NO_PRODUCER, type BatchPage, type NewBatch } from '../../../src/core/batch-types.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { LogSettings } from '../../../src/core/log-types.js';
-import type { Translator } from '../../../src/core/message.js';
-import { BATCH_LOGS, useStoreFeature } from '../../../src/core/ports/store-features.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
+import { NO_PRODUCER, type BatchPage, type NewBatch } from '../../../src/core/batch-types.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { LogSettings } from '../../../src/core/log-types.ts';
+import type { Translator } from '../../../src/core/message.ts';
+import { BATCH_LOGS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
 
 export const BATCH_LOG = 'batches' as ChannelName;
 

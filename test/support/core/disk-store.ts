@@ -1,13 +1,13 @@
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ManualClock } from '../../../src/base/clock.js';
-import type { Log, LogFields } from '../../../src/base/log.js';
-import { silentLog } from '../../../src/base/log.js';
-import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.js';
-import type { Journal, Position } from '../../../src/core/ports/journal.js';
-import { openDiskJournal } from '../../../src/journal/disk/index.js';
-import type { DiskJournalOptions } from '../../../src/journal/disk/index.js';
-import { temporaryFolder } from '../harness/folder.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import type { Log, LogFields } from '../../../src/base/log.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/core/ports/journal.ts';
+import type { Journal, Position } from '../../../src/core/ports/journal.ts';
+import { openDiskJournal } from '../../../src/journal/disk/index.ts';
+import type { DiskJournalOptions } from '../../../src/journal/disk/index.ts';
+import { temporaryFolder } from '../harness/folder.ts';
 
 /** The lines that a journal has logged. */
 export class RecordingLog implements Log {

@@ -4,7 +4,7 @@ import type {
   Done,
   FileLayer,
   StoreFile,
-} from '../../../src/journal/disk/files/file-layer.js';
+} from '../../../src/journal/disk/files/file-layer.ts';
 
 /** A file layer that simulates a full or broken disk on request. Everything else goes to the layer below. */
 export class FailingFiles implements FileLayer {

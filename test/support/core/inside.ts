@@ -1,10 +1,10 @@
-import { MessageView } from '../../../src/core/message-codec.js';
-import type { LogService } from '../../../src/core/log/log-service.js';
-import { LogService as Logs } from '../../../src/core/log/log-service.js';
-import { State } from '../../../src/core/queue/state/message-table.js';
-import type { GroupedQueue, Queue } from '../../../src/core/queue/state/grouped-queue.js';
-import { QueueStore } from '../../../src/core/queue/state/queue-store.js';
-import type { Journal } from '../../../src/core/ports/journal.js';
+import { MessageView } from '../../../src/core/message-codec.ts';
+import type { LogService } from '../../../src/core/log/log-service.ts';
+import { LogService as Logs } from '../../../src/core/log/log-service.ts';
+import { State } from '../../../src/core/queue/state/message-table.ts';
+import type { GroupedQueue, Queue } from '../../../src/core/queue/state/grouped-queue.ts';
+import { QueueStore } from '../../../src/core/queue/state/queue-store.ts';
+import type { Journal } from '../../../src/core/ports/journal.ts';
 
 /*
  * A look into a running broker, for tests only: the store and the logs of the broker that was opened last are caught as they

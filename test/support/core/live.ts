@@ -1,12 +1,12 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { SeededIds } from '../../../src/base/ids.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { Scheduler, Timeouts } from '../../../src/base/scheduler.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { LiveService } from '../../../src/core/live/live-service.js';
-import type { LiveMessage, LiveReply, NewEvent, NewRequest } from '../../../src/core/live/types.js';
-import { NO_TAGS } from '../../../src/core/message.js';
-import { NO_PEERS, type LivePeers } from '../../../src/core/ports/live-peers.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { SeededIds } from '../../../src/base/ids.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { Scheduler, Timeouts } from '../../../src/base/scheduler.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { LiveService } from '../../../src/core/live/live-service.ts';
+import type { LiveMessage, LiveReply, NewEvent, NewRequest } from '../../../src/core/live/types.ts';
+import { NO_TAGS } from '../../../src/core/message.ts';
+import { NO_PEERS, type LivePeers } from '../../../src/core/ports/live-peers.ts';
 
 const NONE = new Uint8Array(0);
 

@@ -1,17 +1,17 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { MemoryAccount } from '../../../src/base/memory/account.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
-import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-partitions.js';
-import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../../src/core/queue-types.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
-import type { StorageQuotas } from '../../../src/core/storage-quotas/storage-quotas.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { MemoryAccount } from '../../../src/base/memory/account.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
+import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-partitions.ts';
+import { DEFAULT_QUEUE_SETTINGS, type Delivery, type QueueSettings } from '../../../src/core/queue-types.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
+import type { StorageQuotas } from '../../../src/core/storage-quotas/storage-quotas.ts';
 
 export const named = (name: string): ChannelName => name as ChannelName;
 

@@ -1,14 +1,14 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import type { MemoryFaults, MemoryJournal } from '../../../src/journal/memory/index.js';
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { openBroker } from '../../../src/core/broker.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
-import type { Delivery } from '../../../src/core/queue-types.js';
-import type { FanOutTarget, RewindRequest } from '../../../src/core/log-types.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import type { MemoryFaults, MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { openBroker } from '../../../src/core/broker.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import type { FanOutTarget, RewindRequest } from '../../../src/core/log-types.ts';
 
 export const on = (name: string): ChannelName => name as ChannelName;
 export const queue = on('q');

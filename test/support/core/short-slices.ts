@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import { Slice } from '../../../src/base/slices.js';
+import { Slice } from '../../../src/base/slices.ts';
 
 /** Until the test ends, every slice is spent after so many steps, as on a broker that is very busy. */
 export function shortenSlices(steps: number): void {

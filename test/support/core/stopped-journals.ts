@@ -1,25 +1,25 @@
 import { Readable } from 'node:stream';
-import { ManualClock, SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { silentLog } from '../../../src/base/log.js';
-import { knownBy, type Catalog } from '../../../src/cluster/catalog/catalog.js';
-import { FIRST_CHANNEL_ID } from '../../../src/cluster/catalog/records.js';
+import { ManualClock, SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { knownBy, type Catalog } from '../../../src/cluster/catalog/catalog.ts';
+import { FIRST_CHANNEL_ID } from '../../../src/cluster/catalog/records.ts';
 import {
   exportCluster,
   importCluster,
   type RestoreRouting,
   type TargetOf,
-} from '../../../src/cluster/transfer/index.js';
-import { catalogOf } from '../../../src/cluster/transfer/outbox-messages.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { listedSlots } from '../../../src/core/log/held-copies.js';
-import type { PartitionState } from '../../../src/core/recovery/checkpoint.js';
-import { exportState, type PortableItem } from '../../../src/core/recovery/portable.js';
-import { groupedQueuesOf } from '../../../src/core/recovery/state-copy.js';
-import { recoveredState } from '../../../src/core/recovery/stopped-state.js';
-import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-partitions.js';
-import { createMemoryJournal, type MemoryJournal } from '../../../src/journal/memory/index.js';
+} from '../../../src/cluster/transfer/index.ts';
+import { catalogOf } from '../../../src/cluster/transfer/outbox-messages.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { listedSlots } from '../../../src/core/log/held-copies.ts';
+import type { PartitionState } from '../../../src/core/recovery/checkpoint.ts';
+import { exportState, type PortableItem } from '../../../src/core/recovery/portable.ts';
+import { groupedQueuesOf } from '../../../src/core/recovery/state-copy.ts';
+import { recoveredState } from '../../../src/core/recovery/stopped-state.ts';
+import { CONTROLLER, type PeerPartitions } from '../../../src/core/ports/peer-partitions.ts';
+import { createMemoryJournal, type MemoryJournal } from '../../../src/journal/memory/index.ts';
 
 /** A cluster's journals in memory. With one partition, they are the store of a single node. */
 export class StoppedJournals {

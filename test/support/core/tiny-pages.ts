@@ -1,4 +1,4 @@
-import type { CoreLimits } from '../../../src/core/core-context.js';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
 
 /** Limits with which a log of a few events has index pages. The cache holds a single page. */
 export const TINY_PAGES = { indexTailEventsMax: 1, indexPageEvents: 4, indexCacheBytesMax: 0 };

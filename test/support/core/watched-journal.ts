@@ -1,6 +1,6 @@
-import { createMemoryJournal } from '../../../src/journal/memory/index.js';
-import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../src/journal/memory/index.js';
-import type { Checkpoint, Journal, JournalListener, Position } from '../../../src/core/ports/journal.js';
+import { createMemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../src/journal/memory/index.ts';
+import type { Checkpoint, Journal, JournalListener, Position } from '../../../src/core/ports/journal.ts';
 
 /**
  * A memory journal that a test can crash under a running broker. The broker's later calls have no effect, as if its

@@ -1,15 +1,15 @@
-import type { BatchLogs } from '../../../src/core/batch-types.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { Translator, WindowHooks } from '../../../src/core/message.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
-import { LOG_WINDOWS, useStoreFeature } from '../../../src/core/ports/store-features.js';
+import type { BatchLogs } from '../../../src/core/batch-types.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { Translator, WindowHooks } from '../../../src/core/message.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
+import { LOG_WINDOWS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type {
   OffsetRange,
   WindowLeaseRequest,
   WindowOutcome,
   WindowRules,
-} from '../../../src/core/window-types.js';
-import { COMMAS, createBatchLog } from './batches.js';
+} from '../../../src/core/window-types.ts';
+import { COMMAS, createBatchLog } from './batches.ts';
 
 export const WINDOW = { channel: 'shared' as ChannelName, window: 'workers' };
 export const DEAD_LOG = 'shared-dead' as ChannelName;

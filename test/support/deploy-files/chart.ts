@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import type { Config } from '../../../src/app/settings.js';
-import { temporaryFolder } from '../harness/folder.js';
-import { program } from '../harness/foreign.js';
-import { deployedConfig, IMAGE_VARIABLES } from './deployed-settings.js';
+import type { Config } from '../../../src/app/settings.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import { program } from '../harness/foreign.ts';
+import { deployedConfig, IMAGE_VARIABLES } from './deployed-settings.ts';
 
 export interface Named {
   readonly name: string;

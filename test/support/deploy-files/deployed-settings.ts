@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { plannedListeners } from '../../../src/app/serving/listeners.js';
-import { readConfig } from '../../../src/app/read-config.js';
-import { SETTINGS, type Config } from '../../../src/app/settings.js';
-import type { TlsSource } from '../../../src/transport/net/tls-gate.js';
+import { plannedListeners } from '../../../src/app/serving/listeners.ts';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { SETTINGS, type Config } from '../../../src/app/settings.ts';
+import type { TlsSource } from '../../../src/transport/net/tls-gate.ts';
 
 /** Variables that the program reads although they are not settings. The chart's configuration file refers to the last two. */
 const OTHER_VARIABLES = [

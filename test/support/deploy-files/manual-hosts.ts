@@ -3,12 +3,12 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { codeOf } from '../../manual/blocks.js';
-import { Network } from '../deployments/network.js';
-import { Program } from '../deployments/program.js';
-import { programArguments } from '../broker/process.js';
-import { temporaryFolder } from '../harness/folder.js';
-import { natsServer } from '../harness/foreign.js';
+import { codeOf } from '../../manual/blocks.ts';
+import { Network } from '../deployments/network.ts';
+import { Program } from '../deployments/program.ts';
+import { programArguments } from '../broker/process.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import { natsServer } from '../harness/foreign.ts';
 
 const COMMAND_SECONDS_MAX = 150;
 
@@ -31,8 +31,7 @@ export class ManualHosts {
     const bin = join(this.#folder.path, 'bin');
     mkdirSync(bin);
     symlinkSync(natsServer()!, join(bin, 'nats-server'));
-    // Outside the repository, Node.js would not find tsx by its name.
-    const args = programArguments().map((word) => (word === 'tsx' ? import.meta.resolve(word) : word));
+    const args = programArguments();
     const script = `#!/bin/sh\nexec "${[process.execPath, ...args].join('" "')}" "$@"\n`;
     writeFileSync(join(bin, 'polymq'), script, { mode: 0o755 });
     this.#environment = { PATH: `${bin}:${process.env['PATH']}`, NATS_PARTITIONS: '2' };

@@ -4,9 +4,9 @@ import { chmodSync, chownSync, existsSync, mkdirSync, statSync, writeFileSync } 
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { onTestFinished } from 'vitest';
-import { Network, networkMissing } from '../deployments/network.js';
-import { Program, type Environment } from '../deployments/program.js';
-import { folderWith } from '../broker/dev.js';
+import { Network, networkMissing } from '../deployments/network.ts';
+import { Program, type Environment } from '../deployments/program.ts';
+import { folderWith } from '../broker/dev.ts';
 
 export const PROJECT = join(import.meta.dirname, '../../..');
 /** The image's user, who also stands for systemd's. */

@@ -1,8 +1,8 @@
 /* What a fault does to programs, links and clocks. Each action returns the function that undoes it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Deployment } from './deployment.js';
-import { asHosts } from './hosts.js';
-import type { Program } from './program.js';
+import type { Deployment } from './deployment.ts';
+import { asHosts } from './hosts.ts';
+import type { Program } from './program.ts';
 
 export type Undo = () => unknown;
 export type Action = (victims: readonly Program[], deployment: Deployment) => Undo | Promise<Undo>;

@@ -1,13 +1,13 @@
 import { randomInt } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { configFrom } from '../../../src/app/read-config.js';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.js';
-import { natsMissing } from '../../support/cluster/nats-server.js';
-import { natsServer } from '../../support/harness/foreign.js';
-import { BrokerNode, serveCommand, type DeploymentOptions } from './deployment.js';
-import { NatsDeployment } from './nats-deployment.js';
-import { Program, type Environment } from './program.js';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
+import { natsMissing } from '../../support/cluster/nats-server.ts';
+import { natsServer } from '../../support/harness/foreign.ts';
+import { BrokerNode, serveCommand, type DeploymentOptions } from './deployment.ts';
+import { NatsDeployment } from './nats-deployment.ts';
+import { Program, type Environment } from './program.ts';
 
 /** Why a cluster cannot run here, or undefined if it can. */
 export const clusterMissing =

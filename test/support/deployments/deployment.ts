@@ -1,11 +1,11 @@
-import { programArguments } from '../../support/broker/process.js';
-import { inheritedFlags } from '../../support/harness/optimizer.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { watchOutput } from '../../support/harness/internal-errors.js';
-import type { Endpoint } from '../uniform-clients/client.js';
-import { until, type Poll } from '../harness/patience.js';
-import { Disturbances } from './disturbances.js';
-import { Program, type Environment } from './program.js';
+import { programArguments } from '../../support/broker/process.ts';
+import { inheritedFlags } from '../../support/harness/optimizer.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { watchOutput } from '../../support/harness/internal-errors.ts';
+import type { Endpoint } from '../uniform-clients/client.ts';
+import { until, type Poll } from '../harness/patience.ts';
+import { Disturbances } from './disturbances.ts';
+import { Program, type Environment } from './program.ts';
 
 export const ANSWER_MS = 3_000;
 

@@ -1,4 +1,4 @@
-import type { Program } from './program.js';
+import type { Program } from './program.ts';
 
 /** A node logs a lost link only at this level. */
 export const LOG_DISTURBANCES = { LOG_LEVEL: 'debug' };

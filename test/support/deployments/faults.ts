@@ -13,12 +13,12 @@ import {
   slow,
   starve,
   type Action,
-} from './actions.js';
-import type { Deployment } from './deployment.js';
-import { asHosts } from './hosts.js';
-import { NatsDeployment } from './nats-deployment.js';
-import type { Program } from './program.js';
-import { fillStorage, powerOff, removeStreams, truncateReplicas } from './storage-actions.js';
+} from './actions.ts';
+import type { Deployment } from './deployment.ts';
+import { asHosts } from './hosts.ts';
+import { NatsDeployment } from './nats-deployment.ts';
+import type { Program } from './program.ts';
+import { fillStorage, powerOff, removeStreams, truncateReplicas } from './storage-actions.ts';
 
 type Target = (deployment: Deployment) => Promise<readonly Program[]>;
 

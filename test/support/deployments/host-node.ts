@@ -1,13 +1,12 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { programArguments } from '../../support/broker/process.js';
-import type { Login } from '../uniform-clients/client.js';
-import { ANSWER_MS, BrokerNode } from './deployment.js';
-import type { Environment } from './program.js';
+import { programArguments } from '../../support/broker/process.ts';
+import type { Login } from '../uniform-clients/client.ts';
+import { ANSWER_MS, BrokerNode } from './deployment.ts';
+import type { Environment } from './program.ts';
 
 /** The default ports with TLS, from docs/security.md. */
 const PORTS = {
@@ -44,13 +43,10 @@ export class HostNode extends BrokerNode {
     environment: Environment,
   ) {
     const clock = ['--import', `data:text/javascript,${encodeURIComponent(SHIFTED_CLOCK)}`];
-    const program = programArguments().map((one) =>
-      one === 'tsx' ? createRequire(import.meta.url).resolve(one) : one,
-    );
     super(
       name,
       address,
-      [...prefix, process.execPath, ...clock, ...program, 'serve', '--config', 'polymq.yaml'],
+      [...prefix, process.execPath, ...clock, ...programArguments(), 'serve', '--config', 'polymq.yaml'],
       environment,
     );
     this.authority = readFileSync(join(folder, '../ca.pem'), 'utf8');

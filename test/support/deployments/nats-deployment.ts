@@ -1,8 +1,8 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection, type NodeConnectionOptions } from '@nats-io/transport-node';
-import { Deployment, type BrokerNode } from './deployment.js';
-import type { Program } from './program.js';
-import { divergences, replicasReport } from './replicas.js';
+import { Deployment, type BrokerNode } from './deployment.ts';
+import type { Program } from './program.ts';
+import { divergences, replicasReport } from './replicas.ts';
 
 export const CONTROLLER_JOURNAL = 'polymq-journal-0';
 const ANSWER_MS = 1_000;

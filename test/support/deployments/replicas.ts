@@ -1,7 +1,7 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, type NodeConnectionOptions } from '@nats-io/transport-node';
-import { readGroup } from '../../../src/journal/jetstream/group.js';
-import { journalNames } from '../../../src/journal/jetstream/index.js';
+import { readGroup } from '../../../src/journal/jetstream/group.ts';
+import { journalNames } from '../../../src/journal/jetstream/index.ts';
 
 const TIMEOUT_MS = 2_000;
 const names = journalNames('polymq', 0);

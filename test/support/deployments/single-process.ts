@@ -1,6 +1,6 @@
-import { loopbackEnvironment } from '../../support/broker/process.js';
-import { BrokerNode, Deployment, serveCommand, type DeploymentOptions } from './deployment.js';
-import type { Environment } from './program.js';
+import { loopbackEnvironment } from '../../support/broker/process.ts';
+import { BrokerNode, Deployment, serveCommand, type DeploymentOptions } from './deployment.ts';
+import type { Environment } from './program.ts';
 
 /** One process with a disk store. It listens on other ports after each start. */
 export class SingleProcess extends Deployment {

@@ -2,14 +2,14 @@
 import { readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { native } from '../uniform-clients/native.js';
-import { Violation } from '../history/violation.js';
-import { Backlog } from '../workload/backlog.js';
-import { runWorker } from '../workload/worker.js';
-import { end, silence, type Action } from './actions.js';
-import { asHosts, STORAGE_BYTES } from './hosts.js';
-import { CONTROLLER_JOURNAL } from './nats-deployment.js';
-import { preferLeader, takeStreamAway } from './stream-requests.js';
+import { native } from '../uniform-clients/native.ts';
+import { Violation } from '../history/violation.ts';
+import { Backlog } from '../workload/backlog.ts';
+import { runWorker } from '../workload/worker.ts';
+import { end, silence, type Action } from './actions.ts';
+import { asHosts, STORAGE_BYTES } from './hosts.ts';
+import { CONTROLLER_JOURNAL } from './nats-deployment.ts';
+import { preferLeader, takeStreamAway } from './stream-requests.ts';
 
 const FILLER_BYTES = 512 * 1024;
 const FILLERS_AT_ONCE = 8;

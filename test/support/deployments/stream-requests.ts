@@ -1,6 +1,6 @@
 /* Requests of JetStream's API that its client library lacks. */
 import { createInbox, type NatsConnection } from '@nats-io/transport-node';
-import type { NatsDeployment } from './nats-deployment.js';
+import type { NatsDeployment } from './nats-deployment.ts';
 
 const ANSWER_MS = 30_000;
 const CONNECT_MS = 5_000;

@@ -5,7 +5,7 @@ import {
   createAuthority,
   issueCertificate,
   type ServerFiles,
-} from '../../../src/app/cli/security/certificates.js';
+} from '../../../src/app/cli/security/certificates.ts';
 
 export interface Certificate {
   readonly certificate: string;

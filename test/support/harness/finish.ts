@@ -1,5 +1,5 @@
-import type { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
+import type { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
 
 const TURNS_MAX = 20_000;
 

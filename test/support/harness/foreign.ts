@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { supports } from '../../../src/journal/jetstream/compat/features.js';
+import { supports } from '../../../src/journal/jetstream/compat/features.ts';
 import {
   AMQP10_JARS,
   AVRO_JARS,
@@ -17,7 +17,7 @@ import {
   PYTHON_SDKS,
   REGISTRY_NODE_CLIENTS,
   type PythonSdk,
-} from './sdks.js';
+} from './sdks.ts';
 
 /** Where `npm run test:setup` puts the programs that do not come from Debian. */
 export const TOOLS = join(import.meta.dirname, '../../../.cache/tools');

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { BrokerError } from '../../../src/core/errors.js';
-import { createLog } from '../../../src/ops/logging.js';
-import { startServer } from '../broker/server.js';
-import { allowInternalErrors, takeInternalErrors, watchOutput } from './internal-errors.js';
-import { BrokerNode } from '../deployments/deployment.js';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { createLog } from '../../../src/ops/logging.ts';
+import { startServer } from '../broker/server.ts';
+import { allowInternalErrors, takeInternalErrors, watchOutput } from './internal-errors.ts';
+import { BrokerNode } from '../deployments/deployment.ts';
 
 async function provoke(text: string): Promise<void> {
   const running = await startServer({ connectors: [], config: { store: { engine: 'memory' } } });

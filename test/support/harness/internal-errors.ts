@@ -3,7 +3,7 @@
  * An internal error is a line of the level `error` whose message reports a defect, unless its cause is an outage.
  */
 import { inspect } from 'node:util';
-import { silentLog, type Log, type LogFields } from '../../../src/base/log.js';
+import { silentLog, type Log, type LogFields } from '../../../src/base/log.ts';
 
 const DEFECT =
   /^(Internal error|gRPC call failed|Admin API request failed|uncaught exception|unhandled rejection)/;

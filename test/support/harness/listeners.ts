@@ -1,7 +1,7 @@
 // Transports on a port of their own, for tests that need no connector.
-import { GrpcConnections, type GrpcOptions } from '../../../src/transport/grpc/connections.js';
-import { Http1Server, type Http1ServerOptions } from '../../../src/transport/http1/server.js';
-import { TcpListener } from '../../../src/transport/net/tcp-listener.js';
+import { GrpcConnections, type GrpcOptions } from '../../../src/transport/grpc/connections.ts';
+import { Http1Server, type Http1ServerOptions } from '../../../src/transport/http1/server.ts';
+import { TcpListener } from '../../../src/transport/net/tcp-listener.ts';
 
 interface Port {
   readonly host: string;

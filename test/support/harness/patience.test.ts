@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { Patience } from './patience.js';
-import { StallWatch } from './stall-watch.js';
+import { Patience } from './patience.ts';
+import { StallWatch } from './stall-watch.ts';
 
 describe('patience', () => {
   it('does not count the time in which the machine stalled', () => {

@@ -1,4 +1,4 @@
-import { Slice } from '../../../src/base/slices.js';
+import { Slice } from '../../../src/base/slices.ts';
 
 /** Longer than a turn, so that all other work is paused too. */
 const STALL_MS = 16;

@@ -1,5 +1,5 @@
-import { hasWaitingSlices } from '../../../src/base/slices.js';
-import { nextTurn } from '../../../src/base/turn.js';
+import { hasWaitingSlices } from '../../../src/base/slices.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
 
 /** Waits for this many turns in a row in which no work is paused. How often work pauses depends on the machine's speed. */
 export async function quietTurns(count: number): Promise<void> {

@@ -1,4 +1,4 @@
-import type { Fate, Order } from './types.js';
+import type { Fate, Order } from './types.ts';
 
 /** Whether the broker must still have the message. */
 export function isOwed({ outcome, transaction, isAcking }: Fate): boolean {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { History } from './history.js';
-import { audit } from './named-history.js';
-import { Transaction, type Order } from './types.js';
+import { History } from './history.ts';
+import { audit } from './named-history.ts';
+import { Transaction, type Order } from './types.ts';
 
 const LEASE_MS = 1_000;
 

@@ -1,8 +1,8 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
-import { isOwed, takeTurn } from './fates.js';
-import { Pause } from './pause.js';
-import type { Arrival, Fate, Group, HistoryOptions, Order, Transaction } from './types.js';
-import { Violation, type Verdict } from './violation.js';
+import { isOwed, takeTurn } from './fates.ts';
+import { Pause } from './pause.ts';
+import type { Arrival, Fate, Group, HistoryOptions, Order, Transaction } from './types.ts';
+import { Violation, type Verdict } from './violation.ts';
 
 const VIOLATIONS_KEPT = 20;
 

@@ -1,5 +1,5 @@
-import { History } from './history.js';
-import type { Transaction } from './types.js';
+import { History } from './history.ts';
+import type { Transaction } from './types.ts';
 
 /** The history of messages that a test names itself. It has no clock, so a lease lasts until its message is released. */
 export class NamedHistory extends History {

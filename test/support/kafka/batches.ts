@@ -1,14 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.js';
+import { buildBatch } from '../../../src/connectors/kafka/wire/batch/build.ts';
 import {
   AT,
   BATCH_HEADER_BYTES,
   updateCrc,
   type Compression,
-} from '../../../src/connectors/kafka/wire/batch/header.js';
-import type { KafkaRecord } from '../../../src/connectors/kafka/wire/batch/records.js';
-import type { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
+} from '../../../src/connectors/kafka/wire/batch/header.ts';
+import type { KafkaRecord } from '../../../src/connectors/kafka/wire/batch/records.ts';
+import type { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 
 export const SAMPLE_TIME = 1_700_000_000_000;
 export const SAMPLE_PRODUCER = { producerId: 2 ** 40, producerEpoch: 3 } as const;

@@ -1,25 +1,25 @@
 // The Kafka connector's background parts on a broker in memory, without sockets.
 import * as v from 'valibot';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
-import { ManualClock } from '../../../src/base/clock.js';
-import { SeededIds } from '../../../src/base/ids.js';
-import { settings } from '../../../src/connectors/kafka/config.js';
-import { FORMAT, translator } from '../../../src/connectors/kafka/records/translator.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { Topics } from '../../../src/connectors/kafka/topics/topics.js';
-import { buildBatch, type NewRecord } from '../../../src/connectors/kafka/wire/batch/build.js';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { SeededIds } from '../../../src/base/ids.ts';
+import { settings } from '../../../src/connectors/kafka/config.ts';
+import { FORMAT, translator } from '../../../src/connectors/kafka/records/translator.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { Topics } from '../../../src/connectors/kafka/topics/topics.ts';
+import { buildBatch, type NewRecord } from '../../../src/connectors/kafka/wire/batch/build.ts';
 import {
   NO_PRODUCER,
   type BatchReadRequest,
   type BatchRewriteRequest,
   type NewBatch,
-} from '../../../src/core/batch-types.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.js';
-import { RecordingLog } from '../core/disk-store.js';
-import { quietTurns } from '../harness/turns.js';
-import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.js';
+} from '../../../src/core/batch-types.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
+import { RecordingLog } from '../core/disk-store.ts';
+import { quietTurns } from '../harness/turns.ts';
+import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.ts';
 
 export class CoreRig {
   readonly config = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors

@@ -1,19 +1,19 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { SeededIds } from '../../../src/base/ids.js';
-import { silentLog } from '../../../src/base/log.js';
-import { MovableClock } from '../../../src/base/movable-clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import type { KafkaConfig } from '../../../src/connectors/kafka/config.js';
-import { GroupCoordinator } from '../../../src/connectors/kafka/groups/coordinator.js';
-import { offsetsOfGroup } from '../../../src/connectors/kafka/groups/offsets.js';
-import { groupOperations, type GroupOperations } from '../../../src/connectors/kafka/groups/operations.js';
-import { TOPIC_KIND } from '../../../src/connectors/kafka/topics/names.js';
-import { findTopic } from '../../../src/connectors/kafka/topics/topics.js';
-import { errorName, KafkaError } from '../../../src/connectors/kafka/wire/errors.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { RegistryStore } from '../../../src/core/registry/registry-store.js';
-import type { Change } from '../../../src/core/registry/types.js';
-import { MessageEvents } from '../../../src/core/ports/observer.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { SeededIds } from '../../../src/base/ids.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { MovableClock } from '../../../src/base/movable-clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import type { KafkaConfig } from '../../../src/connectors/kafka/config.ts';
+import { GroupCoordinator } from '../../../src/connectors/kafka/groups/coordinator.ts';
+import { offsetsOfGroup } from '../../../src/connectors/kafka/groups/offsets.ts';
+import { groupOperations, type GroupOperations } from '../../../src/connectors/kafka/groups/operations.ts';
+import { TOPIC_KIND } from '../../../src/connectors/kafka/topics/names.ts';
+import { findTopic } from '../../../src/connectors/kafka/topics/topics.ts';
+import { errorName, KafkaError } from '../../../src/connectors/kafka/wire/errors.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { RegistryStore } from '../../../src/core/registry/registry-store.ts';
+import type { Change } from '../../../src/core/registry/types.ts';
+import { MessageEvents } from '../../../src/core/ports/observer.ts';
 
 const CONFIG = {
   maxGroups: 100,

@@ -3,8 +3,8 @@ import {
   isInVersion,
   isNullable,
   type Field,
-} from '../../../src/connectors/kafka/wire/schema.js';
-import type { Random } from '../harness/random.js';
+} from '../../../src/connectors/kafka/wire/schema.ts';
+import type { Random } from '../harness/random.ts';
 
 type Choices = Pick<Random, 'below' | 'chance'>;
 

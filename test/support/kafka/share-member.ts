@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.js';
-import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
-import type { ShareFetchRequest } from '../../../src/connectors/kafka/wire/gen/messages.js';
-import type { KafkaWireClient } from '../protocol-helpers/kafka-wire.js';
+import { splitBatches } from '../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords } from '../../../src/connectors/kafka/wire/batch/records.ts';
+import { errorName } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { ShareFetchRequest } from '../../../src/connectors/kafka/wire/gen/messages.ts';
+import type { KafkaWireClient } from '../protocol-helpers/kafka-wire.ts';
 
 const TYPES = ['gap', 'accept', 'release', 'reject', 'renew'] as const;
 

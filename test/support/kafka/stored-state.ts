@@ -1,7 +1,7 @@
 // A store with every kind of Kafka state, for tests that move it somewhere else.
 import { expect } from 'vitest';
-import { batchOf, fetchFrom, produce } from '../../clients/kafka/kafka-server.js';
-import type { KafkaWireClient } from '../protocol-helpers/kafka-wire.js';
+import { batchOf, fetchFrom, produce } from '../../clients/kafka/kafka-server.ts';
+import type { KafkaWireClient } from '../protocol-helpers/kafka-wire.ts';
 
 const PARTITIONS = [0, 1, 2];
 const IDEMPOTENT = { producerId: 7, producerEpoch: 0 };

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import type { Endpoint, Login } from '../uniform-clients/client.js';
-import { Lifetime, openSocket } from '../uniform-clients/parts.js';
+import type { Endpoint, Login } from '../uniform-clients/client.ts';
+import { Lifetime, openSocket } from '../uniform-clients/parts.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const SERVICE = 'polymq.default.svc';

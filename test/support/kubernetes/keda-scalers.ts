@@ -6,14 +6,14 @@ import { SQS } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import kafkajs, { type SASLOptions } from 'kafkajs';
 import { expect } from 'vitest';
-import { openAws } from '../uniform-clients/aws.js';
-import type { Endpoint } from '../uniform-clients/client.js';
-import { NO_RETRY } from '../uniform-clients/kafka-cluster.js';
-import { native } from '../uniform-clients/native.js';
-import { addressOf, Lifetime, openSocket } from '../uniform-clients/parts.js';
-import { seriesOf } from '../deploy-files/monitoring.js';
-import { temporaryFolder } from '../harness/folder.js';
-import { callApi, endpointAt, type Texts } from './examples.js';
+import { openAws } from '../uniform-clients/aws.ts';
+import type { Endpoint } from '../uniform-clients/client.ts';
+import { NO_RETRY } from '../uniform-clients/kafka-cluster.ts';
+import { native } from '../uniform-clients/native.ts';
+import { addressOf, Lifetime, openSocket } from '../uniform-clients/parts.ts';
+import { seriesOf } from '../deploy-files/monitoring.ts';
+import { temporaryFolder } from '../harness/folder.ts';
+import { callApi, endpointAt, type Texts } from './examples.ts';
 
 export interface Trigger {
   readonly type: string;

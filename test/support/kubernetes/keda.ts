@@ -1,14 +1,14 @@
 // Checks KEDA's examples against a broker, in which it creates known backlogs and removes them afterwards.
 import { expect } from 'vitest';
-import { amqp } from '../uniform-clients/amqp.js';
-import type { Endpoint, Protocol } from '../uniform-clients/client.js';
-import { KafkaCluster } from '../uniform-clients/kafka-cluster.js';
-import { native } from '../uniform-clients/native.js';
-import { Lifetime } from '../uniform-clients/parts.js';
-import { pubSub } from '../uniform-clients/pubsub.js';
-import { sqs } from '../uniform-clients/sqs.js';
-import { ask, withExample, type Example, type Texts } from './examples.js';
-import { expectQueryResult, readTrigger, type Trigger } from './keda-scalers.js';
+import { amqp } from '../uniform-clients/amqp.ts';
+import type { Endpoint, Protocol } from '../uniform-clients/client.ts';
+import { KafkaCluster } from '../uniform-clients/kafka-cluster.ts';
+import { native } from '../uniform-clients/native.ts';
+import { Lifetime } from '../uniform-clients/parts.ts';
+import { pubSub } from '../uniform-clients/pubsub.ts';
+import { sqs } from '../uniform-clients/sqs.ts';
+import { ask, withExample, type Example, type Texts } from './examples.ts';
+import { expectQueryResult, readTrigger, type Trigger } from './keda-scalers.ts';
 
 /** Of each queue's messages, a consumer holds this many without acknowledging them. */
 const HELD = 2;

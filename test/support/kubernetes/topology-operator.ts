@@ -2,9 +2,9 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { connect } from 'amqplib';
 import { expect } from 'vitest';
-import type { Endpoint, Login } from '../uniform-clients/client.js';
-import { addressOf } from '../uniform-clients/parts.js';
-import { ask, callApi, endpointAt, withExample, type Example } from './examples.js';
+import type { Endpoint, Login } from '../uniform-clients/client.ts';
+import { addressOf } from '../uniform-clients/parts.ts';
+import { ask, callApi, endpointAt, withExample, type Example } from './examples.ts';
 
 const LISTENER = 'amqp-management';
 

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.js';
-import type { LinesConfig } from './config.js';
+import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { LinesConfig } from './config.ts';
 
 /** One connection of the Lines protocol. */
 export class LinesClient {

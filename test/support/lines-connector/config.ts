@@ -5,8 +5,8 @@ import {
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../../../src/input/schemas/settings.js';
-import { filledText, structure } from '../../../src/input/schemas/shapes.js';
+} from '../../../src/input/schemas/settings.ts';
+import { filledText, structure } from '../../../src/input/schemas/shapes.ts';
 
 export const DEFAULT_PORT = 7311;
 

@@ -1,6 +1,6 @@
-import { portOrDefault, type ConnectorDescriptor } from '../../../src/connectors/kit/descriptor.js';
-import { DELAY } from '../../../src/connectors/kit/presentation.js';
-import { DEFAULT_PORT, settings } from './config.js';
+import { portOrDefault, type ConnectorDescriptor } from '../../../src/connectors/kit/descriptor.ts';
+import { DELAY } from '../../../src/connectors/kit/presentation.ts';
+import { DEFAULT_PORT, settings } from './config.ts';
 
 /**
  * A protocol that exists only in tests, and the example for a new connector. Clients put words into boxes, which are queues, and write
@@ -68,7 +68,7 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       max: connectors.lines.connectionsMax,
       variable: 'CONNECTORS_LINES_CONNECTIONS_MAX',
     }),
-    load: async ({ connectors }) => (await import('./protocol.js')).linesProtocol(connectors.lines),
+    load: async ({ connectors }) => (await import('./protocol.ts')).linesProtocol(connectors.lines),
   },
-  loadStored: async () => (await import('./stored.js')).stored,
+  loadStored: async () => (await import('./stored.ts')).stored,
 };

@@ -1,7 +1,7 @@
-import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.js';
-import { attributeTags } from '../../../src/connectors/kit/portable/message.js';
-import { resourceSteps, declarationsIn } from '../../../src/connectors/kit/resources/declarations.js';
-import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.js';
+import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.ts';
+import { attributeTags } from '../../../src/connectors/kit/portable/message.ts';
+import { resourceSteps, declarationsIn } from '../../../src/connectors/kit/resources/declarations.ts';
+import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.ts';
 import {
   publishEach,
   rejectGroups,
@@ -9,14 +9,14 @@ import {
   type Actor,
   type ResourceCollection,
   type ResourceOperations,
-} from '../../../src/connectors/kit/resources/resources.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.js';
-import { PLAIN_VIEW } from '../../../src/core/ports/observer.js';
-import { boxDefinition, scrollDefinition, type LinesConfig } from './config.js';
-import { createScroll, deleteScroll, SCROLL_KIND, SCROLL_PREFIX, scrollChannel } from './scrolls.js';
-import { openSession, type Counters } from './session.js';
-import { BOX_KIND, boxChannel, createBox, deleteBox, linesResources, PREFIX, stored } from './stored.js';
+} from '../../../src/connectors/kit/resources/resources.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { FIRST_IN_FIRST_OUT } from '../../../src/core/ports/faults.ts';
+import { PLAIN_VIEW } from '../../../src/core/ports/observer.ts';
+import { boxDefinition, scrollDefinition, type LinesConfig } from './config.ts';
+import { createScroll, deleteScroll, SCROLL_KIND, SCROLL_PREFIX, scrollChannel } from './scrolls.ts';
+import { openSession, type Counters } from './session.ts';
+import { BOX_KIND, boxChannel, createBox, deleteBox, linesResources, PREFIX, stored } from './stored.ts';
 
 type Box = LinesConfig['boxes'][number];
 type Scroll = LinesConfig['scrolls'][number];

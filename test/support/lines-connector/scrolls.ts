@@ -1,12 +1,12 @@
-import { field, KEY_FIELD } from '../../../src/connectors/kit/resources/resource-kinds.js';
+import { field, KEY_FIELD } from '../../../src/connectors/kit/resources/resource-kinds.ts';
 import {
   registryCollection,
   type ResourceCollection,
-} from '../../../src/connectors/kit/resources/resources.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
-import { ON_CONTROLLER } from '../../../src/core/ports/placement.js';
-import type { RegistryView } from '../../../src/core/registry/types.js';
+} from '../../../src/connectors/kit/resources/resources.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { channelName, type ChannelName } from '../../../src/core/channel-name.ts';
+import { ON_CONTROLLER } from '../../../src/core/ports/placement.ts';
+import type { RegistryView } from '../../../src/core/registry/types.ts';
 
 /* A scroll is a log: it keeps its words, and each client reads them from a position of its own. */
 

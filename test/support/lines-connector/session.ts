@@ -1,17 +1,17 @@
 import { on } from 'node:events';
-import type { ProtocolClient } from '../../../src/connectors/kit/access/clients.js';
-import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.js';
-import { tagsWithHeaders } from '../../../src/connectors/kit/portable/metadata-headers.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import type { OutgoingMessage } from '../../../src/core/message.js';
-import { dropsConnection } from '../../../src/core/ports/faults.js';
-import type { Delivery } from '../../../src/core/queue-types.js';
-import { createScroll, deleteScroll, SCROLL_KIND, scrollChannel } from './scrolls.js';
-import { BOX_KIND, boxChannel, createBox, deleteBox, PREFIX } from './stored.js';
-import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.js';
-import { writeOutput } from '../../../src/transport/net/socket-memory.js';
-import { inputOf } from '../../../src/transport/net/connection-input.js';
+import type { ProtocolClient } from '../../../src/connectors/kit/access/clients.ts';
+import type { Session, SessionContext } from '../../../src/connectors/kit/hosting/protocol.ts';
+import { tagsWithHeaders } from '../../../src/connectors/kit/portable/metadata-headers.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import type { OutgoingMessage } from '../../../src/core/message.ts';
+import { dropsConnection } from '../../../src/core/ports/faults.ts';
+import type { Delivery } from '../../../src/core/queue-types.ts';
+import { createScroll, deleteScroll, SCROLL_KIND, scrollChannel } from './scrolls.ts';
+import { BOX_KIND, boxChannel, createBox, deleteBox, PREFIX } from './stored.ts';
+import { keysOf } from '../../../src/connectors/kit/refusals/nearest-name.ts';
+import { writeOutput } from '../../../src/transport/net/socket-memory.ts';
+import { inputOf } from '../../../src/transport/net/connection-input.ts';
 
 /*
  * Each line is a request, and gets one line as its answer: `OK` with the results, or `ERROR` with a kind and a text.

@@ -1,19 +1,19 @@
-import type { StoredData } from '../../../src/connectors/kit/descriptor.js';
+import type { StoredData } from '../../../src/connectors/kit/descriptor.ts';
 import {
   field,
   KEY_FIELD,
   type KindDescription,
-} from '../../../src/connectors/kit/resources/resource-kinds.js';
+} from '../../../src/connectors/kit/resources/resource-kinds.ts';
 import {
   registryCollection,
   type ConnectorResources,
-} from '../../../src/connectors/kit/resources/resources.js';
-import type { Broker } from '../../../src/core/broker-api.js';
-import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
-import type { Translator } from '../../../src/core/message.js';
-import { ON_CONTROLLER } from '../../../src/core/ports/placement.js';
-import type { Change, RegistryView } from '../../../src/core/registry/types.js';
-import { SCROLL_PREFIX, scrollCollection } from './scrolls.js';
+} from '../../../src/connectors/kit/resources/resources.ts';
+import type { Broker } from '../../../src/core/broker-api.ts';
+import { channelName, type ChannelName } from '../../../src/core/channel-name.ts';
+import type { Translator } from '../../../src/core/message.ts';
+import { ON_CONTROLLER } from '../../../src/core/ports/placement.ts';
+import type { Change, RegistryView } from '../../../src/core/registry/types.ts';
+import { SCROLL_PREFIX, scrollCollection } from './scrolls.ts';
 
 export const BOX_KIND = 'lines.box';
 export const PREFIX = 'lines.';

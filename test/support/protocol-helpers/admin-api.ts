@@ -1,5 +1,5 @@
-import type { RunningBroker } from '../../../src/app/index.js';
-import { urlOf } from '../broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { urlOf } from '../broker/server.ts';
 
 type Json = Record<string, unknown>;
 

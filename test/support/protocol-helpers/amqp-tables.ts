@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
+import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
 
 /** Arbitrary field tables for property tests: every type, nested up to three deep. */
 export function anyTable(): fc.Arbitrary<FieldTable> {

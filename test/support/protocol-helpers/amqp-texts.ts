@@ -1,6 +1,6 @@
-import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import type { Method } from '../../../src/connectors/amqp/wire/methods.js';
-import type { Properties } from '../../../src/connectors/amqp/wire/properties.js';
+import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import type { Method } from '../../../src/connectors/amqp/wire/methods.ts';
+import type { Properties } from '../../../src/connectors/amqp/wire/properties.ts';
 
 /** A method as one line that brokers can be compared by. */
 export function describeMethod(method: Method): string {

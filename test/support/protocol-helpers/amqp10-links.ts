@@ -1,19 +1,19 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { ACCEPTED, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
-import type { AttachRequest, Terminus } from '../../../src/transport/amqp10/dialect.js';
-import { readAttach, terminusValue } from '../../../src/transport/amqp10/frames/performatives.js';
-import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.js';
+import { ACCEPTED, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.ts';
+import type { AttachRequest, Terminus } from '../../../src/transport/amqp10/dialect.ts';
+import { readAttach, terminusValue } from '../../../src/transport/amqp10/frames/performatives.ts';
+import { encodeMessage, type MessageParts } from '../../../src/transport/amqp10/message/build.ts';
 import {
   readBody,
   readFields,
   readHeader,
   readProperties,
-} from '../../../src/transport/amqp10/message/read.js';
-import { splitMessage } from '../../../src/transport/amqp10/message/sections.js';
-import { CODES } from '../../../src/transport/amqp10/types/composite.js';
-import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
+} from '../../../src/transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../src/transport/amqp10/message/sections.ts';
+import { CODES } from '../../../src/transport/amqp10/types/composite.ts';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.ts';
 import {
   as,
   NULL,
@@ -21,8 +21,8 @@ import {
   optional,
   type FieldsInput,
   type Value,
-} from '../../../src/transport/amqp10/types/value.js';
-import { WireClient, type WireFrame, type WireOptions } from './amqp10-wire.js';
+} from '../../../src/transport/amqp10/types/value.ts';
+import { WireClient, type WireFrame, type WireOptions } from './amqp10-wire.ts';
 
 export interface LinkOptions extends Terminus {
   readonly name?: string;

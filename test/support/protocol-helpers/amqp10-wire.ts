@@ -1,15 +1,15 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { ACCEPTED, readError, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.js';
+import { ACCEPTED, readError, type DeliveryState } from '../../../src/transport/amqp10/delivery-state.ts';
 import {
   AMQP_HEADER,
   FRAME_TYPES,
   FrameReader,
   SASL_HEADER,
-} from '../../../src/transport/amqp10/frames/frame-reader.js';
-import { Output } from '../../../src/transport/amqp10/frames/output.js';
-import { performative } from '../../../src/transport/amqp10/frames/performatives.js';
+} from '../../../src/transport/amqp10/frames/frame-reader.ts';
+import { Output } from '../../../src/transport/amqp10/frames/output.ts';
+import { performative } from '../../../src/transport/amqp10/frames/performatives.ts';
 import {
   FieldReader,
   readDisposition,
@@ -19,12 +19,12 @@ import {
   type Flow,
   type LinkFlow,
   type Transfer,
-} from '../../../src/transport/amqp10/frames/traffic.js';
-import { readDescriptor } from '../../../src/transport/amqp10/message/sections.js';
-import { CODES, Composite } from '../../../src/transport/amqp10/types/composite.js';
-import { Decoder } from '../../../src/transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../../src/transport/amqp10/types/encoder.js';
-import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.js';
+} from '../../../src/transport/amqp10/frames/traffic.ts';
+import { readDescriptor } from '../../../src/transport/amqp10/message/sections.ts';
+import { CODES, Composite } from '../../../src/transport/amqp10/types/composite.ts';
+import { Decoder } from '../../../src/transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../../src/transport/amqp10/types/encoder.ts';
+import type { ErrorInfo } from '../../../src/transport/amqp10/types/errors.ts';
 import {
   as,
   NULL,
@@ -32,7 +32,7 @@ import {
   optional,
   type FieldsInput,
   type Value,
-} from '../../../src/transport/amqp10/types/value.js';
+} from '../../../src/transport/amqp10/types/value.ts';
 
 type FrameName = keyof typeof CODES;
 

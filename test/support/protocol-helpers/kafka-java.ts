@@ -3,10 +3,10 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { temporaryFolder } from '../harness/folder.js';
-import { javaWithKafka } from '../harness/foreign.js';
-import { freePorts } from '../harness/free-port.js';
-import { KAFKA_JARS } from '../harness/sdks.js';
+import { temporaryFolder } from '../harness/folder.ts';
+import { javaWithKafka } from '../harness/foreign.ts';
+import { freePorts } from '../harness/free-port.ts';
+import { KAFKA_JARS } from '../harness/sdks.ts';
 
 const RUN_MS_MAX = 100_000;
 const ERROR_OUTPUT_CHARS_MAX = 4000;

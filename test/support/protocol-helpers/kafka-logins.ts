@@ -1,5 +1,5 @@
 import { createHash, createHmac, pbkdf2Sync, randomBytes } from 'node:crypto';
-import type { KafkaWireClient } from './kafka-wire.js';
+import type { KafkaWireClient } from './kafka-wire.ts';
 
 const SHA_256 = 1;
 

@@ -8,8 +8,8 @@ import {
   type ApiName,
   type Requests,
   type Responses,
-} from '../../../src/connectors/kafka/wire/codec.js';
-import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
+} from '../../../src/connectors/kafka/wire/codec.ts';
+import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
 
 interface Waiter {
   resolve(frame: Buffer): void;

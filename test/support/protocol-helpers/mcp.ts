@@ -1,8 +1,8 @@
 import { PassThrough } from 'node:stream';
 import { Client, type ClientOptions, type Transport } from '@modelcontextprotocol/client';
 import { onTestFinished } from 'vitest';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { SystemClock, type Clock } from '../../../src/base/clock.js';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { SystemClock, type Clock } from '../../../src/base/clock.ts';
 
 export interface ToolAnswer {
   readonly isError: boolean;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { IConnackPacket, IConnectPacket, IPublishPacket, ISubscription, Packet } from 'mqtt-packet';
 import { expect, onTestFinished } from 'vitest';
-import { MqttSocket } from './mqtt-socket.js';
+import { MqttSocket } from './mqtt-socket.ts';
 
 let ids = 0;
 

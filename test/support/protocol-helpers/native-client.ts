@@ -27,8 +27,8 @@ import type {
   StreamResponse,
   ReceiveResponse,
   QueueInfo,
-} from './native-shapes.js';
-import { Stream, DownstreamStream, Subscription } from './native-streams.js';
+} from './native-shapes.ts';
+import { Stream, DownstreamStream, Subscription } from './native-streams.ts';
 
 const proto = fileURLToPath(new URL('../../../src/connectors/native/wire/kubemq.proto', import.meta.url));
 

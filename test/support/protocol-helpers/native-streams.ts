@@ -5,7 +5,7 @@ import {
   type DownstreamRequest,
   type DownstreamResponse,
   Downstream,
-} from './native-shapes.js';
+} from './native-shapes.ts';
 
 /** How a stream ended: status code and text. */
 export interface StreamEnd {

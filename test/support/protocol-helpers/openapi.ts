@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import { expect } from 'vitest';
-import { OPENAPI_FILE } from '../../../src/ops/api/openapi.js';
+import { OPENAPI_FILE } from '../../../src/ops/api/openapi.ts';
 
 interface Content {
   readonly $ref?: string;

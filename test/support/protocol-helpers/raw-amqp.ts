@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { encodeMethod, decodeMethod } from '../../../src/connectors/amqp/wire/method-codec.js';
-import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.js';
-import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.js';
-import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.js';
-import { describeMethod, describeProperties } from './amqp-texts.js';
-import { decodeProperties, encodeProperties } from '../../../src/connectors/amqp/wire/properties.js';
-import type { Properties } from '../../../src/connectors/amqp/wire/properties.js';
+import { encodeMethod, decodeMethod } from '../../../src/connectors/amqp/wire/method-codec.ts';
+import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
+import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { EMPTY_TABLE } from '../../../src/connectors/amqp/wire/field-table.ts';
+import { describeMethod, describeProperties } from './amqp-texts.ts';
+import { decodeProperties, encodeProperties } from '../../../src/connectors/amqp/wire/properties.ts';
+import type { Properties } from '../../../src/connectors/amqp/wire/properties.ts';
 
 export interface RawFrame {
   readonly type: number;

@@ -1,13 +1,13 @@
 import { vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
 import type {
   PublishResult,
   Resource,
   AdminMessage,
-} from '../../../src/connectors/kit/resources/resources.js';
-import type { Client } from '../../../src/core/access/gatekeeper.js';
-import { urlOf } from '../broker/server.js';
+} from '../../../src/connectors/kit/resources/resources.ts';
+import type { Client } from '../../../src/core/access/gatekeeper.ts';
+import { urlOf } from '../broker/server.ts';
 
 /** The JSON of a GET on the admin API. */
 export async function getJson<T = Record<string, unknown>>(

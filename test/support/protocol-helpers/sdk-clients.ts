@@ -1,11 +1,11 @@
 import { SNSClient } from '@aws-sdk/client-sns';
 import { SQSClient } from '@aws-sdk/client-sqs';
 import type { protos } from '@google-cloud/pubsub';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { Queues } from '../../clients/aws/aws-server.js';
-import { queueArn, Topics } from '../../clients/aws/sns-rig.js';
-import { connectClients, PROJECT, type Clients } from '../../clients/gcp/clients.js';
-import { urlOf } from '../broker/server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { Queues } from '../../clients/aws/aws-server.ts';
+import { queueArn, Topics } from '../../clients/aws/sns-rig.ts';
+import { connectClients, PROJECT, type Clients } from '../../clients/gcp/clients.ts';
+import { urlOf } from '../broker/server.ts';
 
 /** The official AWS and Google clients, connected to one running broker. */
 export class SdkClients {

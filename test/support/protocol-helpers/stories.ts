@@ -1,9 +1,9 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { queueArn } from '../../clients/aws/sns-rig.js';
-import { useServer } from '../broker/server.js';
-import { SdkClients } from './sdk-clients.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { queueArn } from '../../clients/aws/sns-rig.ts';
+import { useServer } from '../broker/server.ts';
+import { SdkClients } from './sdk-clients.ts';
 
 interface Stage {
   readonly sdk: SdkClients;

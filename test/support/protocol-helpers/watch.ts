@@ -3,7 +3,7 @@ import { get, type IncomingMessage } from 'node:http';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import type { Json } from '../../../src/ops/api/responses/json.js';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
 
 /** Opens a live watch for the length of the test, and collects its lines. Rejects with `STATUS BODY`. */
 export async function openWatch(

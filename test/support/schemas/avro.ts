@@ -1,4 +1,4 @@
-import { relatedPairs, type Choose } from './decisions.js';
+import { relatedPairs, type Choose } from './decisions.ts';
 
 const PRIMITIVES = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'];
 

@@ -1,4 +1,4 @@
-import { relatedPairs, type Choose } from './decisions.js';
+import { relatedPairs, type Choose } from './decisions.ts';
 
 const TYPES = ['null', 'boolean', 'integer', 'number', 'string', 'array', 'object'];
 const SCALARS = [null, true, 0, 1, 2, 1.5, '', 'a', 'bb'];

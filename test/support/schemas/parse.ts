@@ -1,10 +1,10 @@
-import { readProblems } from '../../../src/connectors/kafka/schema-registry/compatibility/check.js';
+import { readProblems } from '../../../src/connectors/kafka/schema-registry/compatibility/check.ts';
 import {
   parseSchema,
   type ParsedSchema,
-} from '../../../src/connectors/kafka/schema-registry/formats/parse-schema.js';
-import type { SchemaType } from '../../../src/connectors/kafka/schema-registry/schema-source.js';
-import { SchemaError } from '../../../src/connectors/kit/schemas/schema-error.js';
+} from '../../../src/connectors/kafka/schema-registry/formats/parse-schema.ts';
+import type { SchemaType } from '../../../src/connectors/kafka/schema-registry/schema-source.ts';
+import { SchemaError } from '../../../src/connectors/kit/schemas/schema-error.ts';
 
 /** Undefined if the registry finds the schema invalid. */
 export async function tryParse<Type extends SchemaType>(

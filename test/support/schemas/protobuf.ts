@@ -1,4 +1,4 @@
-import { relatedPairs, type Choose } from './decisions.js';
+import { relatedPairs, type Choose } from './decisions.ts';
 
 /** Defines the options that `OPTIONS` use. */
 export const RULES = `import "google/protobuf/descriptor.proto"; import "google/protobuf/field_mask.proto";

@@ -1,12 +1,12 @@
 import { JetStreamApiCodes, JetStreamApiError } from '@nats-io/jetstream';
 import type { KvEntry, KvWatchEntry } from '@nats-io/kv';
 import type { QueuedIterator } from '@nats-io/transport-node';
-import type { LeaseBucket } from '../../../src/cluster/nats/bucket.js';
-import type { BucketAccess } from '../../../src/cluster/nats/coordinator.js';
-import type { Reach } from '../../../src/cluster/nats/isolation.js';
-import type { WitnessStreams } from '../../../src/cluster/nats/witness.js';
-import type { Random } from '../harness/random.js';
-import { EPOCH_MS, type ProcessClock, type SimulatedTime } from './time.js';
+import type { LeaseBucket } from '../../../src/cluster/nats/bucket.ts';
+import type { BucketAccess } from '../../../src/cluster/nats/coordinator.ts';
+import type { Reach } from '../../../src/cluster/nats/isolation.ts';
+import type { WitnessStreams } from '../../../src/cluster/nats/witness.ts';
+import type { Random } from '../harness/random.ts';
+import { EPOCH_MS, type ProcessClock, type SimulatedTime } from './time.ts';
 
 interface Kept {
   readonly key: string;

@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../src/core/errors.js';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   PING_SERVICE,
   type Bus,
   type BusHandlers,
   type BusStream,
   type Member,
-} from '../../../src/cluster/contract.js';
-import type { Random } from '../harness/random.js';
-import type { ProcessClock, SimulatedTime } from './time.js';
-import { missingService } from '../../../src/cluster/features.js';
+} from '../../../src/cluster/contract.ts';
+import type { Random } from '../harness/random.ts';
+import type { ProcessClock, SimulatedTime } from './time.ts';
+import { missingService } from '../../../src/cluster/features.ts';
 
 const TRIP_MS_MAX = 6;
 const SLOW_MS_MAX = 300;

@@ -1,13 +1,13 @@
-import { BrokerError } from '../../../src/core/errors.js';
+import { BrokerError } from '../../../src/core/errors.ts';
 import type {
   DirectoryLock,
   DiskSpace,
   Done,
   FileLayer,
   StoreFile,
-} from '../../../src/journal/disk/files/file-layer.js';
-import { randomFrom } from '../harness/random.js';
-import type { Random } from '../harness/random.js';
+} from '../../../src/journal/disk/files/file-layer.ts';
+import { randomFrom } from '../harness/random.ts';
+import type { Random } from '../harness/random.ts';
 
 /** The smallest unit that a device writes atomically. */
 const SECTOR_BYTES = 512;

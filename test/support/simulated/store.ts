@@ -1,12 +1,12 @@
-import { ManualClock } from '../../../src/base/clock.js';
-import { nextTurn } from '../../../src/base/turn.js';
-import { openBroker, type OpenBroker } from '../../../src/core/broker.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import type { CoreLimits } from '../../../src/core/core-context.js';
-import type { Journal } from '../../../src/core/ports/journal.js';
-import { openDiskJournal } from '../../../src/journal/disk/index.js';
-import { RecordingLog } from '../core/disk-store.js';
-import { SimulatedDisk } from './disk.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { nextTurn } from '../../../src/base/turn.ts';
+import { openBroker, type OpenBroker } from '../../../src/core/broker.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import type { CoreLimits } from '../../../src/core/core-context.ts';
+import type { Journal } from '../../../src/core/ports/journal.ts';
+import { openDiskJournal } from '../../../src/journal/disk/index.ts';
+import { RecordingLog } from '../core/disk-store.ts';
+import { SimulatedDisk } from './disk.ts';
 
 export const STORE_DIRECTORY = '/store';
 /** Event-loop ticks in one simulated step, which is enough for a few dozen operations of the simulated disk. */

@@ -1,18 +1,18 @@
-import type { Clock } from '../../../src/base/clock.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import type { Clock } from '../../../src/base/clock.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   avoidingSilentReplicas,
   unlessOverdue,
   type HedgingParts,
-} from '../../../src/journal/jetstream/hedging.js';
+} from '../../../src/journal/jetstream/hedging.ts';
 import {
   PublishError,
   type Expected,
   type FencedStream,
   type Query,
   type StoredMessage,
-} from '../../../src/journal/jetstream/stream.js';
-import type { Random } from '../harness/random.js';
+} from '../../../src/journal/jetstream/stream.ts';
+import type { Random } from '../harness/random.ts';
 
 /** The probability of each fault, from 0 to below 1. */
 export interface StreamFaults {

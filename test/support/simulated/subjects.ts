@@ -1,6 +1,6 @@
-import type { SubjectListener, Subjects } from '../../../src/cluster/nats/subjects.js';
-import type { Random } from '../harness/random.js';
-import { ProcessClock, type SimulatedTime } from './time.js';
+import type { SubjectListener, Subjects } from '../../../src/cluster/nats/subjects.ts';
+import type { Random } from '../harness/random.ts';
+import { ProcessClock, type SimulatedTime } from './time.ts';
 
 const SLOW_MS_MAX = 300;
 /** Delivered buffers are overwritten with this byte, which exposes a listener that keeps them without copying. */

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../src/base/clock.js';
+import type { Clock, Timer } from '../../../src/base/clock.ts';
 
 interface Event {
   readonly at: number;

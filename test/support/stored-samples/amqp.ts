@@ -1,6 +1,6 @@
 import { connect, type ConfirmChannel, type GetMessage } from 'amqplib';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from './contents.js';
+import type { Carried, PortOf } from './contents.ts';
 
 const EXCHANGE = 'events';
 const QUEUE = 'work';

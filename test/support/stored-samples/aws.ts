@@ -18,7 +18,7 @@ import {
   type SendMessageCommandOutput,
 } from '@aws-sdk/client-sqs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from './contents.js';
+import type { Carried, PortOf } from './contents.ts';
 
 const HOUR_S = '3600';
 const REDRIVE = (arn: string): string => JSON.stringify({ deadLetterTargetArn: arn, maxReceiveCount: 5 });

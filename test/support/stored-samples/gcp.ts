@@ -5,8 +5,8 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from '../../clients/gcp/clients.js';
-import type { Carried, PortOf } from './contents.js';
+} from '../../clients/gcp/clients.ts';
+import type { Carried, PortOf } from './contents.ts';
 
 const topic = topicName('readings');
 const subscription = subscriptionName('meters');

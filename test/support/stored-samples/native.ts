@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { NativeClient } from '../protocol-helpers/native-client.js';
-import type { ReceivedMessage } from '../protocol-helpers/native-shapes.js';
-import type { Carried, PortOf } from './contents.js';
+import { NativeClient } from '../protocol-helpers/native-client.ts';
+import type { ReceivedMessage } from '../protocol-helpers/native-shapes.ts';
+import type { Carried, PortOf } from './contents.ts';
 
 const LARGE_BYTES = 3 << 20;
 

@@ -16,9 +16,9 @@ import {
   type Protocol,
   type Transaction,
   type TransactionalClient,
-} from './client.js';
-import { addressOf, defined, Inbox, Lifetime, toBuffer } from './parts.js';
-import { queueArguments, RABBITMQ_QUEUES, routeOf, type ExchangeClient } from './rabbitmq.js';
+} from './client.ts';
+import { addressOf, defined, Inbox, Lifetime, toBuffer } from './parts.ts';
+import { queueArguments, RABBITMQ_QUEUES, routeOf, type ExchangeClient } from './rabbitmq.ts';
 
 const TX_CLASS = 90;
 const TX_METHODS = { select: 10, commit: 20, rollback: 30 };

@@ -10,8 +10,8 @@ import rhea, {
   type ReceiverOptions,
   type Sender,
 } from 'rhea';
-import type { Consumer, Delivery, Endpoint, Message, Protocol } from './client.js';
-import { addressOf, defined, Inbox, Lifetime, mapValues, openSocket, toBuffer } from './parts.js';
+import type { Consumer, Delivery, Endpoint, Message, Protocol } from './client.ts';
+import { addressOf, defined, Inbox, Lifetime, mapValues, openSocket, toBuffer } from './parts.ts';
 
 /** rhea keeps at most 2,048 unsettled deliveries in a session by default. */
 const UNSETTLED_MAX = 16_384;

@@ -1,7 +1,7 @@
 import rhea, { type EventContext, type Message as RheaMessage } from 'rhea';
-import { encode, Peer } from './amqp10-peer.js';
-import { PREFETCH, type Message, type Protocol } from './client.js';
-import { queueArguments, RABBITMQ_QUEUES, routeOf, type ExchangeClient } from './rabbitmq.js';
+import { encode, Peer } from './amqp10-peer.ts';
+import { PREFETCH, type Message, type Protocol } from './client.ts';
+import { queueArguments, RABBITMQ_QUEUES, routeOf, type ExchangeClient } from './rabbitmq.ts';
 
 /** Every condition but those of a broker that shuts down or cannot serve yet, and the refusals of the management node. */
 const FINAL = /amqp:(?!connection:forced|link:detach-forced|resource-limit-exceeded)|status 4\d\d/;

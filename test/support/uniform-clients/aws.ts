@@ -2,8 +2,8 @@
 import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
-import type { Endpoint } from './client.js';
-import { addressOf, Lifetime } from './parts.js';
+import type { Endpoint } from './client.ts';
+import { addressOf, Lifetime } from './parts.ts';
 
 export const ACCOUNT = '000000000000';
 export const BATCH_MAX = 10;

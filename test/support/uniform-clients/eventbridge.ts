@@ -1,7 +1,7 @@
 import { EventBridge, ResourceAlreadyExistsException } from '@aws-sdk/client-eventbridge';
-import { arnOf, inBatches, openAws } from './aws.js';
-import type { Protocol } from './client.js';
-import { openSqs, sqs, type SqsClient } from './sqs.js';
+import { arnOf, inBatches, openAws } from './aws.ts';
+import type { Protocol } from './client.ts';
+import { openSqs, sqs, type SqsClient } from './sqs.ts';
 
 const SOURCE = 'rig';
 const RETRYABLE_ENTRY = /Internal|Throttling|Unavailable/;

@@ -1,7 +1,7 @@
 /* What the clients on grpc-js share. */
 import { credentials, status, type ChannelCredentials } from '@grpc/grpc-js';
-import type { Endpoint } from './client.js';
-import { KEEP_ALIVE_MS, type Lifetime } from './parts.js';
+import type { Endpoint } from './client.ts';
+import { KEEP_ALIVE_MS, type Lifetime } from './parts.ts';
 
 /** A broker that shuts down may end a stream with OK. */
 const RETRYABLE_CODES = [status.OK, status.RESOURCE_EXHAUSTED, status.UNAVAILABLE];

@@ -1,9 +1,9 @@
 /* Service Bus as a JMS client uses it, on rhea. Unlike Azure's SDK for JavaScript, it has transactions and every type of value. */
 import { createRequire } from 'node:module';
 import rhea from 'rhea';
-import { encode, Peer, type Amqp10Delivery } from './amqp10-peer.js';
-import type { Consumer, Endpoint, Message, Transaction } from './client.js';
-import { defined } from './parts.js';
+import { encode, Peer, type Amqp10Delivery } from './amqp10-peer.ts';
+import type { Consumer, Endpoint, Message, Transaction } from './client.ts';
+import { defined } from './parts.ts';
 
 const { types } = rhea;
 const CODES = { coordinator: 0x30, declare: 0x31, discharge: 0x32, transactionalState: 0x34, value: 0x77 };

@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer';
 import { createRequire } from 'node:module';
 import type { Socket } from 'node:net';
 import kafkajs, { type Broker, type Cluster, type Kafka, type KafkaMessage } from 'kafkajs';
-import type { Delivery, Endpoint } from './client.js';
-import { addressOf, Lifetime, mapValues, openSocket } from './parts.js';
+import type { Delivery, Endpoint } from './client.ts';
+import { addressOf, Lifetime, mapValues, openSocket } from './parts.ts';
 
 export const LISTENERS = { listener: 'kafka', tlsListener: 'kafka-tls' };
 export const NO_RETRY = { retries: 0, restartOnFailure: async () => false };

@@ -1,10 +1,10 @@
 /* Single Kafka requests, for what kafkajs cannot do: pipelined idempotent batches, static members and stable offsets. */
-import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.js';
-import { KafkaWireClient } from '../protocol-helpers/kafka-wire.js';
-import type { KafkaTarget } from './kafka-cluster.js';
-import type { KafkaClient } from './kafka.js';
+import type { ApiName, Requests, Responses } from '../../../src/connectors/kafka/wire/codec.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import type { Complete, Sparse } from '../../../src/connectors/kafka/wire/schema.ts';
+import { KafkaWireClient } from '../protocol-helpers/kafka-wire.ts';
+import type { KafkaTarget } from './kafka-cluster.ts';
+import type { KafkaClient } from './kafka.ts';
 
 /** An error code in a response. */
 export class Refusal extends Error {

@@ -16,7 +16,7 @@ import type {
   QueueOptions,
   Transaction,
   TransactionalClient,
-} from './client.js';
+} from './client.ts';
 import {
   KafkaCluster,
   LISTENERS,
@@ -24,8 +24,8 @@ import {
   toDelivery,
   type KafkaDelivery,
   type KafkaEndpoint,
-} from './kafka-cluster.js';
-import { Inbox, Lifetime } from './parts.js';
+} from './kafka-cluster.ts';
+import { Inbox, Lifetime } from './parts.ts';
 
 const PRODUCER = {
   allowAutoTopicCreation: false,

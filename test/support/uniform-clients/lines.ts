@@ -1,7 +1,7 @@
 /* The example connector in test/support/lines-connector. A message is one word, with the attribute `colour`. */
-import { LinesClient } from '../../support/lines-connector/client.js';
-import type { Client, Consumer, Delivery, Protocol } from './client.js';
-import { Lifetime, openSocket } from './parts.js';
+import { LinesClient } from '../../support/lines-connector/client.ts';
+import type { Client, Consumer, Delivery, Protocol } from './client.ts';
+import { Lifetime, openSocket } from './parts.ts';
 
 type Ask = (...words: readonly string[]) => Promise<readonly string[]>;
 

@@ -4,8 +4,8 @@ import type { Socket } from 'node:net';
 import { MqttClient, type IClientOptions, type IPublishPacket } from 'mqtt';
 import { generate, type Packet } from 'mqtt-packet';
 import { createWebSocketStream, WebSocket } from 'ws';
-import type { Delivery, Endpoint, Message } from './client.js';
-import { addressOf, defined, Inbox, Lifetime, openSocket, toBuffer, toSeconds } from './parts.js';
+import type { Delivery, Endpoint, Message } from './client.ts';
+import { addressOf, defined, Inbox, Lifetime, openSocket, toBuffer, toSeconds } from './parts.ts';
 
 export const TCP = { listener: 'mqtt', tlsListener: 'mqtts' };
 export const WEB_SOCKET = { listener: 'mqtt-ws' };

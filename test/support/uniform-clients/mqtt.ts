@@ -7,7 +7,7 @@ import {
   type Consumer,
   type Endpoint,
   type Protocol,
-} from './client.js';
+} from './client.ts';
 import {
   MqttConnection,
   TCP,
@@ -15,7 +15,7 @@ import {
   type MqttDelivery,
   type MqttMessage,
   type MqttOptions,
-} from './mqtt-connection.js';
+} from './mqtt-connection.ts';
 
 const NEVER_EXPIRES = 0xffff_ffff;
 

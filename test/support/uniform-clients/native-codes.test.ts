@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { isRetryableInGrpc } from './grpc.js';
-import { statusOfText } from './native-codes.js';
+import { isRetryableInGrpc } from './grpc.ts';
+import { statusOfText } from './native-codes.ts';
 
 it.for([
   ['this node is no longer the leader', true],

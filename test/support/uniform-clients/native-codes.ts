@@ -4,9 +4,9 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.js';
-import { NATIVE_STATUS } from '../../../src/connectors/native/errors.js';
-import type { ErrorKind } from '../../../src/core/errors.js';
+import { OWN_TEXTS, TEXTS } from '../../../src/connectors/native/error-texts.ts';
+import { NATIVE_STATUS } from '../../../src/connectors/native/errors.ts';
+import type { ErrorKind } from '../../../src/core/errors.ts';
 
 const FOLDERS = ['core', 'journal', 'cluster', 'connectors/native'];
 const DECLARATION =

@@ -1,16 +1,16 @@
 /* The native API on grpc-js, from its contract. The published client cannot wait for a settlement, and reconnects by itself. */
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
-import { NativeClient } from '../protocol-helpers/native-client.js';
+import { NativeClient } from '../protocol-helpers/native-client.ts';
 import {
   Downstream,
   type DownstreamResponse,
   type ReceivedEvent,
-} from '../protocol-helpers/native-shapes.js';
-import type { Client, Consumer, Delivery, Endpoint, Message, Protocol } from './client.js';
-import { credentialsOf, isRetryableInGrpc } from './grpc.js';
-import { statusOfText } from './native-codes.js';
-import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } from './parts.js';
+} from '../protocol-helpers/native-shapes.ts';
+import type { Client, Consumer, Delivery, Endpoint, Message, Protocol } from './client.ts';
+import { credentialsOf, isRetryableInGrpc } from './grpc.ts';
+import { statusOfText } from './native-codes.ts';
+import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } from './parts.ts';
 
 const START_AT_SEQUENCE = 4;
 const TAKE_MAX = 1000;

@@ -1,7 +1,7 @@
 /* What the clients share. */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import type { Endpoint, Protocol } from './client.js';
+import type { Endpoint, Protocol } from './client.ts';
 
 type Listeners = Pick<Protocol, 'listener' | 'tlsListener'>;
 

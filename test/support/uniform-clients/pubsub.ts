@@ -9,9 +9,9 @@ import {
   type Delivery,
   type Endpoint,
   type Protocol,
-} from './client.js';
-import { credentialsOf, isRetryableInGrpc } from './grpc.js';
-import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } from './parts.js';
+} from './client.ts';
+import { credentialsOf, isRetryableInGrpc } from './grpc.ts';
+import { addressOf, defined, Inbox, Lifetime, mapValues, toBuffer, toSeconds } from './parts.ts';
 
 // Google's library would otherwise look for a metadata server.
 process.env['METADATA_SERVER_DETECTION'] = 'none';

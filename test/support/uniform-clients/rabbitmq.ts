@@ -1,5 +1,5 @@
 /* What AMQP 0-9-1, AMQP 1.0 and STOMP share: they reach the same queues and exchanges. */
-import type { Client, Message, Protocol, QueueOptions } from './client.js';
+import type { Client, Message, Protocol, QueueOptions } from './client.ts';
 
 const EXCHANGES = '/exchanges/';
 

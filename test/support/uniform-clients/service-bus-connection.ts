@@ -4,8 +4,8 @@ import { setMaxListeners } from 'node:events';
 import { Agent } from 'node:http';
 import { Agent as TlsAgent } from 'node:https';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
-import type { Endpoint } from './client.js';
-import { addressOf, openSocket, type Lifetime } from './parts.js';
+import type { Endpoint } from './client.ts';
+import { addressOf, openSocket, type Lifetime } from './parts.ts';
 
 export const LISTENERS = { listener: 'service-bus' };
 

@@ -16,9 +16,9 @@ import {
   type Message,
   type Protocol,
   type QueueOptions,
-} from './client.js';
-import { defined, Inbox, Lifetime, toBuffer, toSeconds } from './parts.js';
-import { LISTENERS, ServiceBusConnection } from './service-bus-connection.js';
+} from './client.ts';
+import { defined, Inbox, Lifetime, toBuffer, toSeconds } from './parts.ts';
+import { LISTENERS, ServiceBusConnection } from './service-bus-connection.ts';
 
 const SUBSCRIPTION = 'all';
 const DEDUPLICATES_MS = 600_000;

@@ -1,8 +1,8 @@
 import { SNS } from '@aws-sdk/client-sns';
-import { arnOf, inBatches, openAws } from './aws.js';
-import type { Protocol } from './client.js';
-import { defined, mapValues } from './parts.js';
-import { asFifo, encodeFields, isFifo, openSqs, sqs, type SqsClient } from './sqs.js';
+import { arnOf, inBatches, openAws } from './aws.ts';
+import type { Protocol } from './client.ts';
+import { defined, mapValues } from './parts.ts';
+import { asFifo, encodeFields, isFifo, openSqs, sqs, type SqsClient } from './sqs.ts';
 
 /** Publishes to a topic, and receives from a queue of the same name that is subscribed with raw delivery. */
 export const sns: Protocol<SqsClient & { readonly sns: SNS }> = {

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { SQS, type Message as SqsMessage, type MessageAttributeValue } from '@aws-sdk/client-sqs';
-import { ACCOUNT, arnOf, BATCH_MAX, inBatches, isRetryableInAws, openAws, type AwsSession } from './aws.js';
-import type { Client, ConsumeOptions, Consumer, Delivery, Message, Protocol } from './client.js';
-import { defined, mapValues, toSeconds } from './parts.js';
+import { ACCOUNT, arnOf, BATCH_MAX, inBatches, isRetryableInAws, openAws, type AwsSession } from './aws.ts';
+import type { Client, ConsumeOptions, Consumer, Delivery, Message, Protocol } from './client.ts';
+import { defined, mapValues, toSeconds } from './parts.ts';
 
 const WAIT_SECONDS_MAX = 20;
 

@@ -2,8 +2,8 @@
 import type { Socket } from 'node:net';
 import { Client } from '@stomp/stompjs';
 import { WebSocket } from 'ws';
-import type { Endpoint, Protocol } from './client.js';
-import { addressOf, defined, Lifetime, openSocket } from './parts.js';
+import type { Endpoint, Protocol } from './client.ts';
+import { addressOf, defined, Lifetime, openSocket } from './parts.ts';
 
 export const WEBSOCKET_LISTENER = 'stomp-websocket';
 

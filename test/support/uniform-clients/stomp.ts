@@ -8,10 +8,10 @@ import {
   type Protocol,
   type Transaction,
   type TransactionalClient,
-} from './client.js';
-import { Inbox, toBuffer } from './parts.js';
-import { queueArguments, RABBITMQ_QUEUES, routeOf } from './rabbitmq.js';
-import { openStomp, WEBSOCKET_LISTENER, type Headers, type StompSession } from './stomp-session.js';
+} from './client.ts';
+import { Inbox, toBuffer } from './parts.ts';
+import { queueArguments, RABBITMQ_QUEUES, routeOf } from './rabbitmq.ts';
+import { openStomp, WEBSOCKET_LISTENER, type Headers, type StompSession } from './stomp-session.ts';
 
 const FINAL = /\bERROR (?!connection_forced|resource_error)/;
 

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import type { Client } from '../uniform-clients/client.js';
-import { native } from '../uniform-clients/native.js';
-import type { Deployment } from '../deployments/deployment.js';
-import { History } from '../history/history.js';
-import { Violation } from '../history/violation.js';
-import { runWorker } from './worker.js';
+import type { Client } from '../uniform-clients/client.ts';
+import { native } from '../uniform-clients/native.ts';
+import type { Deployment } from '../deployments/deployment.ts';
+import { History } from '../history/history.ts';
+import { Violation } from '../history/violation.ts';
+import { runWorker } from './worker.ts';
 
 /** Longer than any round, and shorter than the error of a wrong clock. */
 const TTL_MS = 3_600_000;

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../uniform-clients/amqp.js';
-import type { Client } from '../uniform-clients/client.js';
-import { native } from '../uniform-clients/native.js';
-import type { BrokerNode, Deployment } from '../deployments/deployment.js';
-import { Backlog } from './backlog.js';
-import { runWorker } from './worker.js';
+import { amqp } from '../uniform-clients/amqp.ts';
+import type { Client } from '../uniform-clients/client.ts';
+import { native } from '../uniform-clients/native.ts';
+import type { BrokerNode, Deployment } from '../deployments/deployment.ts';
+import { Backlog } from './backlog.ts';
+import { runWorker } from './worker.ts';
 
 /** A queue that has not confirmed a send in this time counts as away, and gets another. */
 const ANSWER_MS = 1_000;

@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Protocol } from '../uniform-clients/client.js';
-import { History } from '../history/history.js';
-import { Transaction } from '../history/types.js';
-import { Reader, type ReaderContext } from './reader.js';
-import { Troubles, Worker } from './worker.js';
+import type { Client, Protocol } from '../uniform-clients/client.ts';
+import { History } from '../history/history.ts';
+import { Transaction } from '../history/types.ts';
+import { Reader, type ReaderContext } from './reader.ts';
+import { Troubles, Worker } from './worker.ts';
 
 const BODY_BYTES = 1_024;
 

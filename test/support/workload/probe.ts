@@ -1,7 +1,7 @@
-import type { Client, Consumer, Endpoint, Protocol } from '../uniform-clients/client.js';
-import { History } from '../history/history.js';
-import { Patience } from '../harness/patience.js';
-import { nameOf } from './flow.js';
+import type { Client, Consumer, Endpoint, Protocol } from '../uniform-clients/client.ts';
+import { History } from '../history/history.ts';
+import { Patience } from '../harness/patience.ts';
+import { nameOf } from './flow.ts';
 
 const TAKE_MS = 1_000;
 

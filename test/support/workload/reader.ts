@@ -1,9 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Consumer, Delivery } from '../uniform-clients/client.js';
-import type { History } from '../history/history.js';
-import { Violation } from '../history/violation.js';
-import type { Seals } from './seals.js';
-import { Worker, type Connection, type WorkerContext } from './worker.js';
+import type { Consumer, Delivery } from '../uniform-clients/client.ts';
+import type { History } from '../history/history.ts';
+import { Violation } from '../history/violation.ts';
+import type { Seals } from './seals.ts';
+import { Worker, type Connection, type WorkerContext } from './worker.ts';
 
 const TAKE_MAX = 100;
 const TAKE_MS = 1_000;

@@ -3,11 +3,11 @@
  * journal, so a confirmed send to it makes everything before it durable too, unless its leader crashed in between.
  */
 import { randomUUID } from 'node:crypto';
-import type { Protocol } from '../uniform-clients/client.js';
-import { mqtt } from '../uniform-clients/mqtt.js';
-import { sqsFifo } from '../uniform-clients/sqs.js';
-import type { Deployment } from '../deployments/deployment.js';
-import type { Connection } from './worker.js';
+import type { Protocol } from '../uniform-clients/client.ts';
+import { mqtt } from '../uniform-clients/mqtt.ts';
+import { sqsFifo } from '../uniform-clients/sqs.ts';
+import type { Deployment } from '../deployments/deployment.ts';
+import type { Connection } from './worker.ts';
 
 /** More than a run sends, and less than the jump in a queue's sequence numbers after a crash. */
 const GAP_MAX = 1_000_000_000n;

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Client, Protocol } from '../uniform-clients/client.js';
-import type { BrokerNode, Deployment } from '../deployments/deployment.js';
-import { Violation } from '../history/violation.js';
+import type { Client, Protocol } from '../uniform-clients/client.ts';
+import type { BrokerNode, Deployment } from '../deployments/deployment.ts';
+import { Violation } from '../history/violation.ts';
 
 /** A client leaves a node after six silent seconds, although its request may still wait there for a leader. Ticks take longer while this process is busy. */
 const ANSWER_TICKS = 60;

@@ -1,10 +1,10 @@
-import type { Client, Protocol } from '../uniform-clients/client.js';
-import type { Deployment } from '../deployments/deployment.js';
-import type { Poll } from '../harness/patience.js';
-import { Flow, type FlowOptions } from './flow.js';
-import type { Reader } from './reader.js';
-import { Seals } from './seals.js';
-import { runWorker } from './worker.js';
+import type { Client, Protocol } from '../uniform-clients/client.ts';
+import type { Deployment } from '../deployments/deployment.ts';
+import type { Poll } from '../harness/patience.ts';
+import { Flow, type FlowOptions } from './flow.ts';
+import type { Reader } from './reader.ts';
+import { Seals } from './seals.ts';
+import { runWorker } from './worker.ts';
 
 /** How many sends and deliveries of each protocol show that the deployment works. */
 const PROGRESS = 5;

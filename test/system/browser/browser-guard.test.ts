@@ -3,10 +3,10 @@ import type { AddressInfo } from 'node:net';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { build } from 'vite';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { callSqs } from '../../clients/security/aws-calls.js';
-import { program } from '../../support/harness/foreign.js';
-import { useServer } from '../../support/broker/server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { callSqs } from '../../clients/security/aws-calls.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { useServer } from '../../support/broker/server.ts';
 
 const found = program('chromium');
 /** The icon keeps the browser from making a request of its own. */

@@ -1,11 +1,11 @@
-import { useBroker } from '../../connector-rules/support/brokers.js';
+import { useBroker } from '../../connector-rules/support/brokers.ts';
 import { chromium, type Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { EACH_QUEUE_DRIVER, openQueue } from '../../connector-rules/support/clients.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
+import { EACH_QUEUE_DRIVER, openQueue } from '../../connector-rules/support/clients.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 

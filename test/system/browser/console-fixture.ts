@@ -1,10 +1,10 @@
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { consoleViews, DESKTOP, showView, type ConsoleView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { Shop, SHOP_CONFIG } from '../../support/console/shop.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { consoleViews, DESKTOP, showView, type ConsoleView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { Shop, SHOP_CONFIG } from '../../support/console/shop.ts';
 
 export const found = program('chromium');
 export const PATIENCE = { timeout: 60_000 };

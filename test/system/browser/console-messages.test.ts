@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { urlOf } from '../../support/broker/server.js';
-import { found, useConsole } from './console-fixture.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { found, useConsole } from './console-fixture.ts';
 
 describe.skipIf(found === undefined)('messages in the console', () => {
   const {

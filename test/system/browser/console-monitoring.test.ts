@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { found, PATIENCE, useConsole } from './console-fixture.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { found, PATIENCE, useConsole } from './console-fixture.ts';
 
 describe.skipIf(found === undefined)('monitoring in the console', () => {
   const { page, shop, server, go, press, follow, see, expectRows, confirm } = useConsole();

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { found, useConsole } from './console-fixture.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { found, useConsole } from './console-fixture.ts';
 
 describe.skipIf(found === undefined)('resources in the console', () => {
   const {

@@ -1,9 +1,9 @@
 import axe from 'axe-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { useSecuredServer } from '../../clients/security/secured-server.js';
-import { PHONE, showView } from '../../support/console/console-pages.js';
-import { urlOf } from '../../support/broker/server.js';
-import { found, useConsole } from './console-fixture.js';
+import { useSecuredServer } from '../../clients/security/secured-server.ts';
+import { PHONE, showView } from '../../support/console/console-pages.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { found, useConsole } from './console-fixture.ts';
 
 const LONG_NAME = 'checkout-service-payment-authorization-requests-eu-west-1';
 

@@ -1,10 +1,10 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

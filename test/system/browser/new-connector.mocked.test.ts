@@ -2,18 +2,18 @@ import { exec } from 'node:child_process';
 import { promisify } from 'node:util';
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { urlOf } from '../../support/broker/server.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
-import { askLines, LinesClient } from '../../support/lines-connector/client.js';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { askLines, LinesClient } from '../../support/lines-connector/client.ts';
 
 // The one line that adds the connector to the list.
-vi.mock('../../../src/app/connector-list.js', async (original) => ({
+vi.mock('../../../src/app/connector-list.ts', async (original) => ({
   CONNECTORS: [
     ...(await original<{ CONNECTORS: readonly unknown[] }>()).CONNECTORS,
-    (await import('../../support/lines-connector/descriptor.js')).linesDescriptor,
+    (await import('../../support/lines-connector/descriptor.ts')).linesDescriptor,
   ],
 }));
 

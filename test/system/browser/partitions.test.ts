@@ -2,12 +2,12 @@ import { gzipSync } from 'node:zlib';
 import axe from 'axe-core';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { KafkaAdminApi, transact } from '../../clients/kafka/admin-support.js';
-import { batchOf, commit, produce, wireOf } from '../../clients/kafka/kafka-server.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
-import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
+import { KafkaAdminApi, transact } from '../../clients/kafka/admin-support.ts';
+import { batchOf, commit, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

@@ -1,10 +1,10 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { INCIDENTS } from '../../clients/cross-protocol/problems/incidents/index.js';
-import { useScenes } from '../../clients/cross-protocol/problems/scene.js';
-import { urlOf } from '../../support/broker/server.js';
-import { DESKTOP } from '../../support/console/console-pages.js';
-import { found, PATIENCE } from './console-fixture.js';
+import { INCIDENTS } from '../../clients/cross-protocol/problems/incidents/index.ts';
+import { useScenes } from '../../clients/cross-protocol/problems/scene.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { DESKTOP } from '../../support/console/console-pages.ts';
+import { found, PATIENCE } from './console-fixture.ts';
 
 const newScene = useScenes();
 

@@ -4,12 +4,12 @@ import { connect, type GetMessage } from 'amqplib';
 import axe from 'axe-core';
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { SHOP_CONFIG } from '../../support/console/shop.js';
-import { program } from '../../support/harness/foreign.js';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { SHOP_CONFIG } from '../../support/console/shop.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

@@ -1,10 +1,10 @@
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ORDER, register, startWithSchemas } from '../../clients/kafka/schema-rig.js';
-import { urlOf } from '../../support/broker/server.js';
-import { DESKTOP, showView } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
+import { ORDER, register, startWithSchemas } from '../../clients/kafka/schema-rig.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { DESKTOP, showView } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

@@ -1,9 +1,9 @@
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { urlOf } from '../../support/broker/server.js';
-import { STORIES, useStories } from '../../support/protocol-helpers/stories.js';
-import { DESKTOP } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
+import { urlOf } from '../../support/broker/server.ts';
+import { STORIES, useStories } from '../../support/protocol-helpers/stories.ts';
+import { DESKTOP } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

@@ -1,10 +1,10 @@
 import { chromium } from 'playwright-core';
 import { expect, it } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf, useServer } from '../../support/broker/server.js';
-import { DESKTOP } from '../../support/console/console-pages.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { program } from '../../support/harness/foreign.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../support/broker/server.ts';
+import { DESKTOP } from '../../support/console/console-pages.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };

@@ -1,10 +1,10 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
-import { User } from '../../clients/teams/teams.js';
-import { startProvider } from '../../support/broker/identity-provider.js';
-import { startServer, urlOf } from '../../support/broker/server.js';
-import { DESKTOP } from '../../support/console/console-pages.js';
-import { program } from '../../support/harness/foreign.js';
+import { User } from '../../clients/teams/teams.ts';
+import { startProvider } from '../../support/broker/identity-provider.ts';
+import { startServer, urlOf } from '../../support/broker/server.ts';
+import { DESKTOP } from '../../support/console/console-pages.ts';
+import { program } from '../../support/harness/foreign.ts';
 
 const found = program('chromium');
 

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 

@@ -1,16 +1,16 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { Holder } from '../../../src/base/memory/holder.js';
-import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
-import { Reports } from '../../../src/connectors/amqp/cluster/reports.js';
-import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../../src/core/errors.js';
-import { LocalBroker } from '../../../src/core/local-broker.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { Holder } from '../../../src/base/memory/holder.ts';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
+import { Reports } from '../../../src/connectors/amqp/cluster/reports.ts';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../src/core/errors.ts';
+import { LocalBroker } from '../../../src/core/local-broker.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 import {
   clientOf,
   collect,
@@ -22,9 +22,9 @@ import {
   transactional,
   type AmqpClient,
   type LocalNode,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const LINK_LOST = new BrokerError('unavailable', 'The link to another node was lost', OUTCOME_UNKNOWN);
 const LEASE_LOST = new BrokerError('lease-lost', 'The leader has given up on this node');

@@ -1,16 +1,16 @@
 import type { GetMessage, Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.js';
-import { HOLD_KIND } from '../../../src/cluster/catalog/records.js';
-import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
-import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
-import { ClusterLocks } from '../../../src/connectors/amqp/cluster/locks.js';
-import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.ts';
+import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.ts';
+import { HOLD_KIND } from '../../../src/cluster/catalog/records.ts';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
+import { OwnPartition } from '../../../src/cluster/partitions/own-partition.ts';
+import { ClusterLocks } from '../../../src/connectors/amqp/cluster/locks.ts';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   clientOf,
   collect,
@@ -22,9 +22,9 @@ import {
   transactional,
   type AmqpClient,
   type LocalNode,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const EXPIRES_MS = 1_000;
 const LONGER_THAN_A_TEST_MS = 3_600_000;

@@ -1,7 +1,7 @@
 import type { Message } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 import {
   AmqpNodes,
   clientOf,
@@ -14,10 +14,10 @@ import {
   transactional,
   untilServingItself,
   type AmqpClient,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
-import { thinned } from '../../support/harness/switches.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
+import { thinned } from '../../support/harness/switches.ts';
 
 /** A job that is requeued once is dead-lettered. */
 const RUNS_ONCE = {

@@ -1,7 +1,7 @@
 import type { Message } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { AmqpNodes, clientOf, manage, PATIENTLY } from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { AmqpNodes, clientOf, manage, PATIENTLY } from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const KEYS = 6;
 const MESSAGES = 600;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { scrape } from '../../clients/amqp/metrics-traffic.js';
-import type { BrokerProcess } from '../../support/broker/process.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { scrape } from '../../clients/amqp/metrics-traffic.ts';
+import type { BrokerProcess } from '../../support/broker/process.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
 import {
   AmqpNodes,
   clientOf,
@@ -13,8 +13,8 @@ import {
   publish,
   statusOf,
   transactional,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 describe.skipIf(natsMissing !== undefined)('AMQP clients of three nodes', () => {
   let nodes: AmqpNodes;

@@ -1,24 +1,24 @@
 import { once } from 'node:events';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
-import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.js';
-import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
-import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.js';
-import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { LinkClient } from '../../support/protocol-helpers/amqp10-links.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
+import { ConnectorAccess } from '../../../src/connectors/amqp/access/connector-access.ts';
+import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.ts';
+import { InProcessClient } from '../../../src/connectors/amqp/management/in-process-client.ts';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 import {
   clientOf,
   manage,
   startLocalNode,
   type AmqpClient,
   type LocalNode,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const NOT_NOW = new BrokerError('unavailable', 'Not now');
 

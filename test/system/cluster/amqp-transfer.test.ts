@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { TRANSIENT } from '../../../src/connectors/amqp/topology/sharing.js';
-import { runCli } from '../../support/broker/cli.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
+import { TRANSIENT } from '../../../src/connectors/amqp/topology/sharing.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
 import {
   clientOf,
   collect,
@@ -10,10 +10,10 @@ import {
   publish,
   startLocalNode,
   type LocalNode,
-} from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+} from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const SUCCESS = { code: 0, error: '' };
 const DURABLE = ['a', 'b', 'c', 'd'];

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodiesIn, restore } from '../../support/broker/backups.js';
-import { runCli } from '../../support/broker/cli.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodiesIn, restore } from '../../support/broker/backups.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const MESSAGES = 300;
 /** A ring of queues that covers all partitions. */

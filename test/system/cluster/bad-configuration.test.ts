@@ -2,13 +2,13 @@ import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { InstanceParts } from '../../../src/app/instance.js';
-import { createInstance, type RunningBroker } from '../../../src/app/start.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import type { LogFields } from '../../../src/base/log.js';
-import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
+import type { InstanceParts } from '../../../src/app/instance.ts';
+import { createInstance, type RunningBroker } from '../../../src/app/start.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import type { LogFields } from '../../../src/base/log.ts';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
 import {
   BAD,
   GOOD,
@@ -20,13 +20,13 @@ import {
   useSurroundings,
   WITNESS,
   type Values,
-} from '../../support/broker/bad-configurations.js';
-import { runCli } from '../../support/broker/cli.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { nameOfCluster, removeCluster } from '../../support/cluster/test-cluster.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
-import { sampled, SCALE, seedOr } from '../../support/harness/switches.js';
+} from '../../support/broker/bad-configurations.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { nameOfCluster, removeCluster } from '../../support/cluster/test-cluster.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
+import { sampled, SCALE, seedOr } from '../../support/harness/switches.ts';
 
 const SEED = seedOr(1);
 const PATIENTLY = { timeout: 120_000 };

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { OpenBroker } from '../../../src/core/broker.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import type { OpenBroker } from '../../../src/core/broker.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 describe.skipIf(natsMissing !== undefined)('a cluster with one partition', { timeout: 120_000 }, () => {
   it('writes a checkpoint after a thousand small commits', async () => {

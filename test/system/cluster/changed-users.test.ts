@@ -1,16 +1,16 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { readConfig } from '../../../src/app/read-config.js';
-import { ConfigWatch } from '../../../src/app/reload/config-watch.js';
-import { createInstance, type RunningBroker } from '../../../src/app/start.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { runCli } from '../../support/broker/cli.js';
-import { urlOf } from '../../support/broker/server.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
-import { mountSecret } from '../../support/harness/mounted-secret.js';
+import { readConfig } from '../../../src/app/read-config.ts';
+import { ConfigWatch } from '../../../src/app/reload/config-watch.ts';
+import { createInstance, type RunningBroker } from '../../../src/app/start.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
+import { mountSecret } from '../../support/harness/mounted-secret.ts';
 
 const PATIENTLY = { timeout: 60_000, interval: 20 };
 

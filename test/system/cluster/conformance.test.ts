@@ -1,14 +1,14 @@
-import { spawnWithExample, startBroker } from '../../connector-rules/support/brokers.js';
+import { spawnWithExample, startBroker } from '../../connector-rules/support/brokers.ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { DRIVERS } from '../../connector-rules/drivers/index.js';
-import { connect, openQueue, takeAll } from '../../connector-rules/support/clients.js';
-import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../connector-rules/support/storage-quotas.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { openWatch } from '../../support/protocol-helpers/watch.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { askLines } from '../../support/lines-connector/client.js';
-import { linesDescriptor } from '../../support/lines-connector/descriptor.js';
+import { DRIVERS } from '../../connector-rules/drivers/index.ts';
+import { connect, openQueue, takeAll } from '../../connector-rules/support/clients.ts';
+import { LARGE, QUOTA_BYTES, quotasFor, usedBytes } from '../../connector-rules/support/storage-quotas.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { openWatch } from '../../support/protocol-helpers/watch.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { askLines } from '../../support/lines-connector/client.ts';
+import { linesDescriptor } from '../../support/lines-connector/descriptor.ts';
 
 const PATIENT = { timeout: 90_000, interval: 200 };
 

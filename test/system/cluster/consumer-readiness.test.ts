@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ClusterNode } from '../../../src/cluster/node.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { BrokerError, type ErrorKind } from '../../../src/core/errors.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { ClusterNode } from '../../../src/cluster/node.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { BrokerError, type ErrorKind } from '../../../src/core/errors.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const channel = channelName('orders');

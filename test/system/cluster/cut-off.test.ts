@@ -2,14 +2,14 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { ServiceBusClient } from '@azure/service-bus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { Instance } from '../../../src/app/instance.js';
-import { HeldCalls } from '../../../src/cluster/held-calls.js';
-import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
+import type { Instance } from '../../../src/app/instance.ts';
+import { HeldCalls } from '../../../src/cluster/held-calls.ts';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 
 const PATIENTLY = { timeout: 90_000, interval: 250 };
 

@@ -1,9 +1,9 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 it.skipIf(natsMissing !== undefined)(
   'a leader without the Pub/Sub connector copies a message to the subscriptions',

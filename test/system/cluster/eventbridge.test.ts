@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startBroker } from '../../connector-rules/support/brokers.js';
-import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
+import { arnOf, clientsAt, startReceiver } from '../../clients/eventbridge/rig.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const PATIENT = { timeout: 90_000, interval: 100 };
 const SHOP = { source: ['shop'] };

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Serving } from '../../../src/app/serving/serving.js';
-import { startPolymq } from '../../../src/app/start.js';
-import { CatalogLeader } from '../../../src/cluster/catalog/catalog-leader.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../clients/eventbridge/rig.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { Serving } from '../../../src/app/serving/serving.ts';
+import { startPolymq } from '../../../src/app/start.ts';
+import { CatalogLeader } from '../../../src/cluster/catalog/catalog-leader.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { clientsAt } from '../../clients/eventbridge/rig.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const PATIENT = { timeout: 60_000, interval: 50 };
 /** Time for a client that is not held back to get ahead. */

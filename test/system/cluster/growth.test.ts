@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { startServer } from '../../support/broker/server.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
-import { clientOf, PATIENTLY, statusOf, type LocalNode } from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
+import { clientOf, PATIENTLY, statusOf, type LocalNode } from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const QUEUES = Array.from({ length: 12 }, (_, i) => `q${i}`);
 

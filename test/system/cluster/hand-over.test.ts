@@ -1,12 +1,12 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ClusterRoot } from '../../../src/app/cluster/root.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import { JetStreamJournal } from '../../../src/journal/jetstream/journal.js';
-import { partitionsOf, startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { ClusterRoot } from '../../../src/app/cluster/root.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import { JetStreamJournal } from '../../../src/journal/jetstream/journal.ts';
+import { partitionsOf, startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const on = { enable: true, port: 0 };
 const GRACE_MS = 600_000;

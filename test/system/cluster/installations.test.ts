@@ -1,7 +1,7 @@
 // Two installations on the same NATS servers, as two releases of the Helm chart are.
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const PROD = 'polymq.prod.svc';
 const STAGING = 'polymq.staging.svc';

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.js';
-import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.js';
-import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { cli, KafkaAdminApi } from '../../clients/kafka/admin-support.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.ts';
+import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.ts';
+import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { cli, KafkaAdminApi } from '../../clients/kafka/admin-support.ts';
 import {
   batchOf,
   commit,
@@ -13,14 +13,14 @@ import {
   kafkaOf,
   produce,
   wireOf,
-} from '../../clients/kafka/kafka-server.js';
-import { metricsOf } from '../../support/broker/server.js';
-import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
-import { expectToCarryOn, fillStore, newWriter, stateOf } from '../../support/kafka/stored-state.js';
-import { SCALE } from '../../support/harness/switches.js';
+} from '../../clients/kafka/kafka-server.ts';
+import { metricsOf } from '../../support/broker/server.ts';
+import type { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.ts';
+import { expectToCarryOn, fillStore, newWriter, stateOf } from '../../support/kafka/stored-state.ts';
+import { SCALE } from '../../support/harness/switches.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const RETRY = { retry: { retries: 100, initialRetryTime: 20, maxRetryTime: 200 } };

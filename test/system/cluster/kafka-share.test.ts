@@ -1,16 +1,16 @@
 // A client drops the acknowledgements of the records that it holds if their partition gets another leader, or if it gives up on a response.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { SHARED_LOGS } from '../../../src/connectors/kafka/share/services.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.js';
-import { Routes } from '../../../src/cluster/facade/route.js';
-import { batchOf, produce, wireOf } from '../../clients/kafka/kafka-server.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { SHARED_LOGS } from '../../../src/connectors/kafka/share/services.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
+import { Routes } from '../../../src/cluster/facade/route.ts';
+import { batchOf, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const PATIENTLY = { timeout: 30_000 };
 const PARTITIONS = [0, 1, 2, 3];

@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { BrokerError } from '../../../src/core/errors.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
 import {
   autoCreate,
   batchOf,
@@ -11,13 +11,13 @@ import {
   kafkaOf,
   produce,
   wireOf,
-} from '../../clients/kafka/kafka-server.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { startLoadBalancer } from '../../support/cluster/load-balancer.js';
-import { startKafkaNode, type NatsSettings } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+} from '../../clients/kafka/kafka-server.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { startLoadBalancer } from '../../support/cluster/load-balancer.ts';
+import { startKafkaNode, type NatsSettings } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const PARTITIONS = [0, 1, 2, 3, 4, 5];

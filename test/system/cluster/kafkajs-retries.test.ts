@@ -3,12 +3,12 @@
 import { connect, type Socket } from 'node:net';
 import { Kafka, logLevel, Partitioners, type Message, type Transaction } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/deferred.js';
-import { channelOf } from '../../../src/connectors/kafka/topics/names.js';
-import { wireOf } from '../../clients/kafka/kafka-server.js';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import { deferred } from '../../../src/base/deferred.ts';
+import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
+import { wireOf } from '../../clients/kafka/kafka-server.ts';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const PARTITIONS = [0, 1, 2, 3, 4, 5];

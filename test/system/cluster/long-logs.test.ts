@@ -1,13 +1,13 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { IndexPages } from '../../../src/core/log/pages/index-pages.js';
-import type { OwnBroker } from '../../../src/core/own-broker.js';
-import { featuresInUse, INDEX_PAGES } from '../../../src/core/ports/store-features.js';
-import { RunSearch } from '../../../src/journal/jetstream/run-search.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced, startForwarded } from '../../support/cluster/test-cluster.js';
-import { TINY_PAGES } from '../../support/core/tiny-pages.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { IndexPages } from '../../../src/core/log/pages/index-pages.ts';
+import type { OwnBroker } from '../../../src/core/own-broker.ts';
+import { featuresInUse, INDEX_PAGES } from '../../../src/core/ports/store-features.ts';
+import { RunSearch } from '../../../src/journal/jetstream/run-search.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced, startForwarded } from '../../support/cluster/test-cluster.ts';
+import { TINY_PAGES } from '../../support/core/tiny-pages.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const LOGS = ['a', 'b', 'c'] as ChannelName[];
 const EVENTS = 60;

@@ -1,10 +1,8 @@
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import type { BrokerProcess, ProcessOptions } from '../../support/broker/process.js';
-import { programArguments, spawnBroker } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import type { BrokerProcess, ProcessOptions } from '../../support/broker/process.ts';
+import { isBuildFresh, spawnBroker } from '../../support/broker/process.ts';
 
 /**
  * On request, prints the size of V8's young generation in KiB, keeps many objects alive for a while, and prints the
@@ -20,8 +18,7 @@ process.on('SIGUSR2', () => {
   console.error('young ' + before + ' ' + size());
 });`;
 
-const built =
-  existsSync(join(import.meta.dirname, '../../../dist/app/main.js')) && programArguments().length === 1;
+const built = isBuildFresh();
 
 let folder: ReturnType<typeof temporaryFolder>;
 const brokers: BrokerProcess[] = [];

@@ -1,14 +1,14 @@
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/start.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { Forwarder } from '../../../src/ops/routes/forward.js';
-import { RoutePeers } from '../../../src/ops/routes/route-peers.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import type { RunningBroker } from '../../../src/app/start.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { Forwarder } from '../../../src/ops/routes/forward.ts';
+import { RoutePeers } from '../../../src/ops/routes/route-peers.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const PATIENT = { timeout: 60_000, interval: 50 };
 const QUEUES = ['q1', 'q2', 'q3'].map(channelName);

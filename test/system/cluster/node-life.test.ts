@@ -5,15 +5,15 @@ import { connect as dial, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { freePort } from '../../support/harness/free-port.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 import {
   programArguments,
   spawnBroker,
   UNOPTIMIZED,
   type BrokerProcess,
-} from '../../support/broker/process.js';
+} from '../../support/broker/process.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const CREATE = 'Action=CreateQueue&QueueName=late';

@@ -7,15 +7,15 @@ import {
   RELEASE_BEFORE_SHARE_GROUPS,
   RELEASE_BEFORE_FINALIZE,
   RELEASE_BEFORE_KAFKA,
-} from '../../../scripts/build-release.js';
-import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
-import { wireOf } from '../../clients/kafka/kafka-server.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
-import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.js';
+} from '../../../scripts/build-release.ts';
+import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
+import { wireOf } from '../../clients/kafka/kafka-server.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
+import { expectToCarryOn, fillStore, stateOf } from '../../support/kafka/stored-state.ts';
 
 const PATIENTLY = { timeout: 60_000, interval: 200 };
 const LEASE_MS = 5_000;

@@ -1,8 +1,8 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { startKafkaNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { startKafkaNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 describe.skipIf(natsMissing !== undefined)("a cluster's overview", () => {
   it('has the connections of all nodes beside those of the node that answers', async () => {

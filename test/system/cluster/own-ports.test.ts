@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { clientsAt } from '../../clients/eventbridge/rig.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { clientsAt } from '../../clients/eventbridge/rig.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 it.skipIf(natsMissing !== undefined).each([
   [1, 'standby'],

@@ -1,10 +1,10 @@
 import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName, type ChannelName } from '../../../src/core/channel-name.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { channelName, type ChannelName } from '../../../src/core/channel-name.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const SOON = { timeout: 10_000 };
 

@@ -13,16 +13,16 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/deferred.js';
-import { OwnPartition } from '../../../src/cluster/partitions/own-partition.js';
-import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/shared/names.js';
-import { Outboxes } from '../../../src/core/outbox/outboxes.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodies, CREDENTIALS, Queues, refusal } from '../../clients/aws/aws-server.js';
-import { confirm, Hook, queueArn, Topics } from '../../clients/aws/sns-rig.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { deferred } from '../../../src/base/deferred.ts';
+import { OwnPartition } from '../../../src/cluster/partitions/own-partition.ts';
+import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/shared/names.ts';
+import { Outboxes } from '../../../src/core/outbox/outboxes.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodies, CREDENTIALS, Queues, refusal } from '../../clients/aws/aws-server.ts';
+import { confirm, Hook, queueArn, Topics } from '../../clients/aws/sns-rig.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const IN_FLIGHT_MAX = 30;
 const FIFO = { FifoQueue: 'true', ContentBasedDeduplication: 'true' };

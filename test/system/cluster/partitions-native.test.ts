@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { Downstream, type ReceivedEvent } from '../../support/protocol-helpers/native-shapes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { Downstream, type ReceivedEvent } from '../../support/protocol-helpers/native-shapes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const on = { enable: true, port: 0 };
 const Body = Buffer.from('x');

@@ -1,7 +1,7 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { subscriptionChannel, topicChannel } from '../../../src/connectors/gcp/names/resource-names.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { subscriptionChannel, topicChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
 import {
   connectClients,
   eventually,
@@ -9,11 +9,11 @@ import {
   subscriptionName,
   topicName,
   type Clients,
-} from '../../clients/gcp/clients.js';
-import { PushEndpoint } from '../../clients/gcp/push-endpoint.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+} from '../../clients/gcp/clients.ts';
+import { PushEndpoint } from '../../clients/gcp/push-endpoint.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 interface Received {
   readonly ackId?: string | null;

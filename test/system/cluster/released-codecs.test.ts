@@ -2,10 +2,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_NODE_26 } from '../../../scripts/build-release.js';
-import { PREVIOUS_RELEASE } from '../../../src/core/ports/releases.js';
-import { FIELD_CASES } from '../../support/cluster/crossing/cases.js';
-import { loadBuild, THIS_BUILD, type Build } from '../../support/cluster/crossing/link.js';
+import { builtRelease, RELEASE_BEFORE_NODE_26 } from '../../../scripts/build-release.ts';
+import { PREVIOUS_RELEASE } from '../../../src/core/ports/releases.ts';
+import { FIELD_CASES } from '../../support/cluster/crossing/cases.ts';
+import { loadBuild, THIS_BUILD, type Build } from '../../support/cluster/crossing/link.ts';
 
 const folder = builtRelease(RELEASE_BEFORE_NODE_26);
 const released = FIELD_CASES.filter(({ field }) => field.is === 'sent' && field.since === PREVIOUS_RELEASE);

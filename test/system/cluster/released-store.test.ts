@@ -1,21 +1,21 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { SystemClock, type Clock } from '../../../src/base/clock.js';
-import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.js';
-import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.js';
-import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { SCALE } from '../../support/harness/switches.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { readGolden, unpackFolder } from '../../upgrade/archive.js';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock, type Clock } from '../../../src/base/clock.ts';
+import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
+import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.ts';
+import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { SCALE } from '../../support/harness/switches.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { readGolden, unpackFolder } from '../../upgrade/archive.ts';
 import {
   isOfNewestRelease,
   NATS_LAYOUT,
   releasedStoreOptions,
   STORES,
   testReleasedContents,
-} from '../../upgrade/contents.js';
-import { clusterSurface, missingFrom } from '../../upgrade/surface.js';
+} from '../../upgrade/contents.ts';
+import { clusterSurface, missingFrom } from '../../upgrade/surface.ts';
 
 /** CI opens the streams of the oldest and the newest release. */
 const CHOSEN = STORES.filter((store, i) => SCALE >= 1 || i === 0 || isOfNewestRelease(store));

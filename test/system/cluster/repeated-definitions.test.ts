@@ -1,4 +1,4 @@
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
@@ -8,18 +8,18 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/start.js';
-import { Catalog } from '../../../src/cluster/catalog/catalog.js';
-import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.js';
-import { Forwarder } from '../../../src/connectors/kit/forwarding/forwarder.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { arnOf, openAws } from '../../support/uniform-clients/aws.js';
-import { kafka } from '../../support/uniform-clients/kafka.js';
-import { eventsStore, native } from '../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../support/uniform-clients/service-bus.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import type { RunningBroker } from '../../../src/app/start.ts';
+import { Catalog } from '../../../src/cluster/catalog/catalog.ts';
+import { LeaseHolders } from '../../../src/cluster/catalog/lease-holders.ts';
+import { Forwarder } from '../../../src/connectors/kit/forwarding/forwarder.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { arnOf, openAws } from '../../support/uniform-clients/aws.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
+import { eventsStore, native } from '../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf, topicOf } from '../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 const PATIENT = { timeout: 60_000, interval: 10 };
 

@@ -1,10 +1,10 @@
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { clientsAt } from '../../clients/eventbridge/rig.js';
-import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { clientsAt } from '../../clients/eventbridge/rig.ts';
+import { TAPPED, internalSubscriptionsAtCreation } from '../../support/broker/late-topics.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const PATIENT = { timeout: 60_000, interval: 100 };
 

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { at, schedule, SchedulerClients } from '../../clients/scheduler/rig.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { at, schedule, SchedulerClients } from '../../clients/scheduler/rig.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const EVENTUALLY = { timeout: 90_000, interval: 20 };
 const COUNT = 30;

@@ -1,8 +1,8 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { record, registryAt } from '../../clients/kafka/schema-registry/registry-client.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { record, registryAt } from '../../clients/kafka/schema-registry/registry-client.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 it.skipIf(natsMissing !== undefined)(
   'gives each id once through two nodes, and after the loss of the controller',

@@ -2,16 +2,16 @@
 import { setImmediate } from 'node:timers/promises';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { deferred } from '../../../src/base/deferred.js';
-import { MovableClock } from '../../../src/base/movable-clock.js';
-import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.js';
-import { HolderChecks } from '../../../src/cluster/holder-checks.js';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { WirePeer } from '../../clients/service-bus/wire-peer.js';
-import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { deferred } from '../../../src/base/deferred.ts';
+import { MovableClock } from '../../../src/base/movable-clock.ts';
+import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
+import { HolderChecks } from '../../../src/cluster/holder-checks.ts';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { WirePeer } from '../../clients/service-bus/wire-peer.ts';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const MINUTE_MS = 60_000;
 /** The controller, and one for each node. */

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import { folderWith } from '../../support/broker/dev.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { folderWith } from '../../support/broker/dev.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 it.skipIf(natsMissing !== undefined)(
   "a standby forwards kubemqctl's WebSocket",

@@ -1,10 +1,10 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { sendOpenings, socketCount } from '../../fuzz/openings.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { everyListener, listenerNames } from '../../support/broker/every-listener.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { scaledTimeout, thinned } from '../../support/harness/switches.js';
+import { sendOpenings, socketCount } from '../../fuzz/openings.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { everyListener, listenerNames } from '../../support/broker/every-listener.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { scaledTimeout, thinned } from '../../support/harness/switches.ts';
 
 it.skipIf(natsMissing !== undefined || process.platform !== 'linux')(
   'a standby and its leader survive bad openings, and free their connections',

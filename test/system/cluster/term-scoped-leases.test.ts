@@ -1,13 +1,13 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.js';
-import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.js';
-import { CONTROLLER } from '../../../src/core/ports/peer-partitions.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
-import { ADMIN, ask, call } from '../../upgrade/http.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.ts';
+import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.ts';
+import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.ts';
+import { ADMIN, ask, call } from '../../upgrade/http.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 /** One in each partition except the controller. */

@@ -1,13 +1,13 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { bodies } from '../../clients/aws/aws-server.js';
-import { runCli } from '../../support/broker/cli.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { bodies } from '../../clients/aws/aws-server.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
 
 /** Enough channels for every partition to get one. */
 const CHANNELS = 5;

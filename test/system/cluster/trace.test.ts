@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { runCli } from '../../support/broker/cli.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { SdkClients } from '../../support/protocol-helpers/sdk-clients.js';
-import { queueArn } from '../../clients/aws/sns-rig.js';
-import type { Json } from '../../../src/ops/api/responses/json.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
+import { runCli } from '../../support/broker/cli.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { queueArn } from '../../clients/aws/sns-rig.ts';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 
 /** Enough for every partition to get one. */
 const QUEUES = ['a', 'b', 'c', 'd', 'e'];

@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.js';
-import { ACCOUNT } from '../../clients/aws/sns-rig.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { AwsClients, EVENTUALLY, startHandler } from '../../clients/aws/trigger-rig.ts';
+import { ACCOUNT } from '../../clients/aws/sns-rig.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 describe.skipIf(natsMissing !== undefined)('triggers in a cluster', () => {
   it('run on one node, and move when that node stops', async () => {

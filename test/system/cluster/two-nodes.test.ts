@@ -8,11 +8,11 @@ import {
 } from '@aws-sdk/client-sqs';
 import { connect, type Channel, type ChannelModel } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { connectClients, subscriptionName, topicName, type Clients } from '../../clients/gcp/clients.js';
-import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { connectClients, subscriptionName, topicName, type Clients } from '../../clients/gcp/clients.ts';
+import { startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const on = { enable: true, port: 0 };
 

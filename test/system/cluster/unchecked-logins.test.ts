@@ -1,12 +1,12 @@
 import { once } from 'node:events';
 import { request, type IncomingMessage } from 'node:http';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.js';
-import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.ts';
+import { ClusterPlacement } from '../../../src/cluster/facade/cluster-placement.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const NOT_NOW = new BrokerError('unavailable', 'Not now');
 

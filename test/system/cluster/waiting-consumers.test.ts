@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, vi } from 'vitest';
-import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.js';
-import { waitingConsumerCases } from '../../clients/amqp/waiting-consumer-cases.js';
-import { PATIENTLY, startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
+import { MEMBERSHIP } from '../../../src/connectors/amqp/topology/sharing.ts';
+import { waitingConsumerCases } from '../../clients/amqp/waiting-consumer-cases.ts';
+import { PATIENTLY, startLocalNode, type LocalNode } from '../../support/cluster/amqp-nodes.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
 
 describe.skipIf(natsMissing !== undefined)('with the consumer on another node than its queue', () => {
   let nats: NatsServers;

@@ -4,12 +4,12 @@ import { Scheduler } from '@aws-sdk/client-scheduler';
 import { UnsubscribeCommand } from '@aws-sdk/client-sns';
 import { CancelMessageMoveTaskCommand, StartMessageMoveTaskCommand } from '@aws-sdk/client-sqs';
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/start.js';
-import { CREDENTIALS } from '../../clients/aws/aws-server.js';
-import { ACCOUNT, confirm, queueArn, type Hook } from '../../clients/aws/sns-rig.js';
-import { AwsClients } from '../../clients/aws/trigger-rig.js';
-import { urlOf } from '../../support/broker/server.js';
-import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.js';
+import type { RunningBroker } from '../../../src/app/start.ts';
+import { CREDENTIALS } from '../../clients/aws/aws-server.ts';
+import { ACCOUNT, confirm, queueArn, type Hook } from '../../clients/aws/sns-rig.ts';
+import { AwsClients } from '../../clients/aws/trigger-rig.ts';
+import { urlOf } from '../../support/broker/server.ts';
+import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
 
 /** Returns the function that removes the definition, or undefined if its worker stays. */
 type Define = (node: RunningBroker, hook: Hook) => Promise<Remove | undefined>;

@@ -1,18 +1,18 @@
 // The contract of every kind of worker. The kinds are those that the source declares.
-import { startBroker } from '../../connector-rules/support/brokers.js';
+import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/start.js';
-import { Supervisor } from '../../../src/connectors/kit/delivery/supervisor.js';
-import { BrokerError } from '../../../src/core/errors.js';
-import { LocalBroker } from '../../../src/core/local-broker.js';
-import { Hook } from '../../clients/aws/sns-rig.js';
-import { AdminApi } from '../../support/protocol-helpers/admin-api.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { CASES, settingsFor, type Remove } from './worker-cases.js';
+import type { RunningBroker } from '../../../src/app/start.ts';
+import { Supervisor } from '../../../src/connectors/kit/delivery/supervisor.ts';
+import { BrokerError } from '../../../src/core/errors.ts';
+import { LocalBroker } from '../../../src/core/local-broker.ts';
+import { Hook } from '../../clients/aws/sns-rig.ts';
+import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { CASES, settingsFor, type Remove } from './worker-cases.ts';
 
 const SOURCE = join(import.meta.dirname, '../../../src');
 const PATIENT = { timeout: 60_000, interval: 50 };

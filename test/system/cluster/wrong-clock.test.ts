@@ -1,9 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.ts';
 
 const PATIENTLY = { timeout: 60_000 };
 const HOUR_MS = 3_600_000;

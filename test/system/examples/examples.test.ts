@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { amqpTools, program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.js';
-import { PYTHON_SDKS } from '../../support/harness/sdks.js';
-import { useServer } from '../../support/broker/server.js';
-import { WITH_SDKS } from '../../support/harness/switches.js';
+import { amqpTools, program, pythonWith, pythonWithSdk } from '../../support/harness/foreign.ts';
+import { PYTHON_SDKS } from '../../support/harness/sdks.ts';
+import { useServer } from '../../support/broker/server.ts';
+import { WITH_SDKS } from '../../support/harness/switches.ts';
 
 const examples = join(import.meta.dirname, '../../../examples');
 /** Those that have to be compiled, start slowly or take a library that machines rarely have: they run when they are asked for. */
@@ -29,13 +29,7 @@ interface Example {
   readonly folder?: string;
 }
 
-const tsx = (path: string): readonly string[] => [
-  process.execPath,
-  '--no-warnings',
-  '--import',
-  'tsx',
-  join(examples, path),
-];
+const node = (path: string): readonly string[] => [process.execPath, '--no-warnings', join(examples, path)];
 
 function python(found: string | undefined, path: string): readonly string[] | undefined {
   return found === undefined ? undefined : [found, join(examples, path)];
@@ -50,7 +44,7 @@ const ALL: readonly Example[] = [
   ...['sqs-sns', 'pubsub', 'amqp', 'native'].map((protocol) => ({
     name: `${protocol}/typescript.ts`,
     says: 'hello from TypeScript',
-    command: tsx(`${protocol}/typescript.ts`),
+    command: node(`${protocol}/typescript.ts`),
   })),
   {
     name: 'sqs-sns/python.py',

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import type { Endpoint } from '../../support/uniform-clients/client.js';
-import { startServer } from '../../support/broker/server.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
-import { program } from '../../support/harness/foreign.js';
-import { checkKedaExample } from '../../support/kubernetes/keda.js';
-import { checkTopologyExample } from '../../support/kubernetes/topology-operator.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import type { Endpoint } from '../../support/uniform-clients/client.ts';
+import { startServer } from '../../support/broker/server.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { checkKedaExample } from '../../support/kubernetes/keda.ts';
+import { checkTopologyExample } from '../../support/kubernetes/topology-operator.ts';
 
 const promtool = program('promtool');
 const ADMIN = { name: 'admin', password: 'admin-secret', admin: true };

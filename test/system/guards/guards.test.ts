@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { SETTINGS } from '../../../src/app/settings.js';
+import { SETTINGS } from '../../../src/app/settings.ts';
 import {
   adminRoute,
   answerTo,
@@ -12,16 +12,16 @@ import {
   ENTRANCES,
   type Entrance,
   type Person,
-} from '../../clients/security/entrances.js';
-import { folderWith } from '../../support/broker/dev.js';
+} from '../../clients/security/entrances.ts';
+import { folderWith } from '../../support/broker/dev.ts';
 import {
   EVERY_LISTENER,
   spawnBroker,
   UNOPTIMIZED,
   type BrokerProcess,
-} from '../../support/broker/process.js';
-import { Network, networkMissing } from '../../support/deployments/network.js';
-import { NOT_GUARDS, OTHER_WAYS, WAYS_BY_SETTING, type Given } from './ways.js';
+} from '../../support/broker/process.ts';
+import { Network, networkMissing } from '../../support/deployments/network.ts';
+import { NOT_GUARDS, OTHER_WAYS, WAYS_BY_SETTING, type Given } from './ways.ts';
 
 /** The broker has the namespace to itself, so the listeners that need a fixed port can have one. */
 const ALL_PORTS = {

@@ -2,10 +2,10 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { SETTINGS } from '../../../src/app/settings.js';
-import { folderWith } from '../../support/broker/dev.js';
-import { programArguments } from '../../support/broker/process.js';
-import { TestAuthority } from '../../support/harness/certificates.js';
+import { SETTINGS } from '../../../src/app/settings.ts';
+import { folderWith } from '../../support/broker/dev.ts';
+import { programArguments } from '../../support/broker/process.ts';
+import { TestAuthority } from '../../support/harness/certificates.ts';
 
 export interface Given {
   /** Values by setting key. */

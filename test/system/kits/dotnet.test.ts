@@ -1,11 +1,11 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { buildNugetPackage, DOTNET_ENVIRONMENT } from '../../../scripts/release/kits/dotnet.js';
-import { VERSION } from '../../../scripts/release/stage.js';
-import { dotnetSdk } from '../../support/harness/foreign.js';
-import { testKit } from './scenarios.js';
-import { CAN_RUN, runtimes, useWorkspace } from './workspace.js';
+import { buildNugetPackage, DOTNET_ENVIRONMENT } from '../../../scripts/release/kits/dotnet.ts';
+import { VERSION } from '../../../scripts/release/stage.ts';
+import { dotnetSdk } from '../../support/harness/foreign.ts';
+import { testKit } from './scenarios.ts';
+import { CAN_RUN, runtimes, useWorkspace } from './workspace.ts';
 
 const createProject = useWorkspace();
 

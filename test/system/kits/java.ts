@@ -1,9 +1,9 @@
 import { readdirSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { buildJar } from '../../../scripts/release/kits/java.js';
-import { program } from '../../support/harness/foreign.js';
-import { KIT_JARS } from '../../support/harness/sdks.js';
-import { runtimes, type Project } from './workspace.js';
+import { buildJar } from '../../../scripts/release/kits/java.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { KIT_JARS } from '../../support/harness/sdks.ts';
+import { runtimes, type Project } from './workspace.ts';
 
 /** Builds the jar and compiles the project against it. Returns the command that starts Java with both. */
 export async function installJar(project: Project, libraries: string): Promise<string[]> {

@@ -1,16 +1,16 @@
 import { chmodSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { buildArchive } from '../../../scripts/release/archive.js';
-import { buildGoModule } from '../../../scripts/release/kits/go.js';
-import { buildWheel } from '../../../scripts/release/kits/python.js';
-import { localRuntime } from '../../../scripts/release/node-runtimes.js';
-import { ROOT, VERSION } from '../../../scripts/release/stage.js';
-import { goWithModulesOf, javaWith, pythonWithSdk } from '../../support/harness/foreign.js';
-import { GO_PROGRAMS, KIT_JARS, PYTHON_SDKS } from '../../support/harness/sdks.js';
-import { installJar } from './java.js';
-import { testKit } from './scenarios.js';
-import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
+import { buildArchive } from '../../../scripts/release/archive.ts';
+import { buildGoModule } from '../../../scripts/release/kits/go.ts';
+import { buildWheel } from '../../../scripts/release/kits/python.ts';
+import { localRuntime } from '../../../scripts/release/node-runtimes.ts';
+import { ROOT, VERSION } from '../../../scripts/release/stage.ts';
+import { goWithModulesOf, javaWith, pythonWithSdk } from '../../support/harness/foreign.ts';
+import { GO_PROGRAMS, KIT_JARS, PYTHON_SDKS } from '../../support/harness/sdks.ts';
+import { installJar } from './java.ts';
+import { testKit } from './scenarios.ts';
+import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.ts';
 
 const createProject = useWorkspace();
 

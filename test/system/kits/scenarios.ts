@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, it } from 'vitest';
-import { RUN_MS_MAX, type Project } from './workspace.js';
+import { RUN_MS_MAX, type Project } from './workspace.ts';
 
 interface Scenario {
   readonly title: string;

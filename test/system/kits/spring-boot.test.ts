@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { javaWith } from '../../support/harness/foreign.js';
-import { KIT_JARS } from '../../support/harness/sdks.js';
-import { installJar } from './java.js';
-import { parseResults } from './scenarios.js';
-import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.js';
+import { javaWith } from '../../support/harness/foreign.ts';
+import { KIT_JARS } from '../../support/harness/sdks.ts';
+import { installJar } from './java.ts';
+import { parseResults } from './scenarios.ts';
+import { CAN_RUN, RUN_MS_MAX, useWorkspace } from './workspace.ts';
 
 const createProject = useWorkspace();
 

@@ -5,11 +5,11 @@ import { appendFileSync, cpSync, mkdirSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest';
-import { isLocalPortable, localRuntime, PLATFORMS } from '../../../scripts/release/node-runtimes.js';
-import { stageBroker } from '../../../scripts/release/stage.js';
-import type { NodeRuntime } from '../../../scripts/release/step.js';
-import { BUILD_ENVIRONMENT } from '../../support/deploy-files/testing-examples.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { isLocalPortable, localRuntime, PLATFORMS } from '../../../scripts/release/node-runtimes.ts';
+import { stageBroker } from '../../../scripts/release/stage.ts';
+import type { NodeRuntime } from '../../../scripts/release/step.ts';
+import { BUILD_ENVIRONMENT } from '../../support/deploy-files/testing-examples.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 export const RUN_MS_MAX = 600_000;
 /** The scenarios use SIGKILL, and the packages need a Node.js that can be copied. */

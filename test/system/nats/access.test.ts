@@ -3,22 +3,22 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { credsAuthenticator, nkeyAuthenticator, nkeys } from '@nats-io/transport-node';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { joinCluster } from '../../../src/app/cluster/join.js';
-import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.js';
-import { configFrom } from '../../../src/app/read-config.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { connectNats, NATS_CONNECTION_LIMITS } from '../../../src/cluster/nats/connection.js';
-import type { ChannelName } from '../../../src/core/channel-name.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { createOperator } from '../../support/cluster/nats-accounts.js';
+import { joinCluster } from '../../../src/app/cluster/join.ts';
+import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.ts';
+import { configFrom } from '../../../src/app/read-config.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { connectNats, NATS_CONNECTION_LIMITS } from '../../../src/cluster/nats/connection.ts';
+import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { createOperator } from '../../support/cluster/nats-accounts.ts';
 import {
   natsMissing,
   startNats,
   type NatsOptions,
   type NatsServers,
-} from '../../support/cluster/nats-server.js';
+} from '../../support/cluster/nats-server.ts';
 
 type NatsAccess = NonNullable<ConfigOverrides['nats']>;
 

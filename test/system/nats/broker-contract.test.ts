@@ -1,11 +1,11 @@
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import type { BrokerHarness } from '../../interfaces/broker-fixture.js';
-import { JOURNAL, lasting } from '../../interfaces/broker-harnesses.js';
-import { brokerContract } from '../../interfaces/broker.contract.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import type { BrokerHarness } from '../../interfaces/broker-fixture.ts';
+import { JOURNAL, lasting } from '../../interfaces/broker-harnesses.ts';
+import { brokerContract } from '../../interfaces/broker.contract.ts';
 
 async function jetStream(nc: NatsConnection, partition: number): Promise<BrokerHarness> {
   const names = journalNames('contract', partition);

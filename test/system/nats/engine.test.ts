@@ -9,11 +9,11 @@ import {
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { runProgram } from '../../../src/app/cli/program.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { runProgram } from '../../../src/app/cli/program.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../../support/broker/process.ts';
 
 const SENDERS = 4;
 const QUEUE = 'orders';

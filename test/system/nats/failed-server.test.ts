@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { SystemClock, type Clock } from '../../../src/base/clock.js';
-import { probeReach } from '../../../src/cluster/nats/isolation.js';
-import { NodeProblems } from '../../../src/cluster/problems.js';
-import { journalNames, openNatsStream } from '../../../src/journal/jetstream/index.js';
-import { readRange } from '../../../src/journal/jetstream/range.js';
-import { natsIsAtLeast, natsMissing, startNats } from '../../support/cluster/nats-server.js';
+import { SystemClock, type Clock } from '../../../src/base/clock.ts';
+import { probeReach } from '../../../src/cluster/nats/isolation.ts';
+import { NodeProblems } from '../../../src/cluster/problems.ts';
+import { journalNames, openNatsStream } from '../../../src/journal/jetstream/index.ts';
+import { readRange } from '../../../src/journal/jetstream/range.ts';
+import { natsIsAtLeast, natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 
 const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/own-nats.md'), 'utf8');
 const PERMISSIONS = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';

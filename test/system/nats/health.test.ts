@@ -1,12 +1,12 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nanos } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import type { ClusterStatus } from '../../../src/ops/cluster-status.js';
-import { runCli } from '../../support/broker/cli.js';
-import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { natsIsAtLeast, startNats } from '../../support/cluster/nats-server.js';
-import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';
+import { natsIsAtLeast, startNats } from '../../support/cluster/nats-server.ts';
+import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.ts';
 
 const PATIENT = { timeout: 60_000 };
 

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { joinAsTool } from '../../../src/app/cluster/join-as-tool.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { silentLog, type Log } from '../../../src/base/log.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
-import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
+import { joinAsTool } from '../../../src/app/cluster/join-as-tool.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { silentLog, type Log } from '../../../src/base/log.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.ts';
 
 describe.skipIf(natsMissing !== undefined)('a command that starts before JetStream has a majority', () => {
   let nats: NatsServers;

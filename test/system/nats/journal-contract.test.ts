@@ -2,26 +2,26 @@ import { readdirSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { jetstreamManager } from '@nats-io/jetstream';
 import type { NatsConnection } from '@nats-io/transport-node';
-import { SystemClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import type { Bus, Coordinator } from '../../../src/cluster/contract.js';
-import { openNatsBus } from '../../../src/cluster/nats/bus.js';
-import { connectNats } from '../../../src/cluster/nats/connection.js';
-import { decodeFrame, encodeFrame, FrameKind, type Frame } from '../../../src/cluster/nats/frames.js';
-import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.js';
-import { unsafeSettings } from '../../../src/cluster/health/stream-settings.js';
-import { connectSubjects } from '../../../src/cluster/nats/bus-connection.js';
-import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.js';
-import { PublishError, type Expected, type FencedStream } from '../../../src/journal/jetstream/stream.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import type { Bus, Coordinator } from '../../../src/cluster/contract.ts';
+import { openNatsBus } from '../../../src/cluster/nats/bus.ts';
+import { connectNats } from '../../../src/cluster/nats/connection.ts';
+import { decodeFrame, encodeFrame, FrameKind, type Frame } from '../../../src/cluster/nats/frames.ts';
+import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.ts';
+import { unsafeSettings } from '../../../src/cluster/health/stream-settings.ts';
+import { connectSubjects } from '../../../src/cluster/nats/bus-connection.ts';
+import { journalNames, openJetStreamJournal, openNatsStream } from '../../../src/journal/jetstream/index.ts';
+import { PublishError, type Expected, type FencedStream } from '../../../src/journal/jetstream/stream.ts';
 import {
   natsIsAtLeast,
   natsMissing,
   startNats,
   type NatsServers,
-} from '../../support/cluster/nats-server.js';
-import { busContract } from '../../interfaces/bus.contract.js';
-import { coordinatorContract } from '../../interfaces/coordinator.contract.js';
-import { journalContract } from '../../interfaces/journal.contract.js';
+} from '../../support/cluster/nats-server.ts';
+import { busContract } from '../../interfaces/bus.contract.ts';
+import { coordinatorContract } from '../../interfaces/coordinator.contract.ts';
+import { journalContract } from '../../interfaces/journal.contract.ts';
 
 // One server for the whole file. Each test uses its own cluster name on it.
 describe.skipIf(natsMissing !== undefined)('NATS', () => {

@@ -1,15 +1,15 @@
 import { Kvm } from '@nats-io/kv';
 import { connect } from '@nats-io/transport-node';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { ClusterRoot } from '../../../src/app/cluster/root.js';
-import { TakeOverFailed } from '../../../src/app/instance.js';
-import { Serving } from '../../../src/app/serving/serving.js';
-import { SystemClock } from '../../../src/base/clock.js';
-import { SystemIds } from '../../../src/base/ids.js';
-import { silentLog } from '../../../src/base/log.js';
-import { memberKey } from '../../../src/cluster/nats/bucket.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { deployedConfig } from '../../support/deploy-files/deployed-settings.js';
+import { ClusterRoot } from '../../../src/app/cluster/root.ts';
+import { TakeOverFailed } from '../../../src/app/instance.ts';
+import { Serving } from '../../../src/app/serving/serving.ts';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { SystemIds } from '../../../src/base/ids.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { memberKey } from '../../../src/cluster/nats/bucket.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { deployedConfig } from '../../support/deploy-files/deployed-settings.ts';
 
 it.skipIf(natsMissing !== undefined)(
   'ends the start of a leader that loses its node lease, although a connector waits without a time limit',

@@ -3,12 +3,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credsAuthenticator } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { createOperator } from '../../support/cluster/nats-accounts.js';
-import { startNatsNode, type NatsSettings } from '../../support/cluster/nats-node.js';
-import { natsIsAtLeast, startNats } from '../../support/cluster/nats-server.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { createOperator } from '../../support/cluster/nats-accounts.ts';
+import { startNatsNode, type NatsSettings } from '../../support/cluster/nats-node.ts';
+import { natsIsAtLeast, startNats } from '../../support/cluster/nats-server.ts';
 
 const MIB = 1 << 20;
 

@@ -4,12 +4,12 @@ import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { runWithSettings } from '../../support/broker/store-command.js';
-import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import type { ConfigOverrides } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { runWithSettings } from '../../support/broker/store-command.ts';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 const WAIT = { timeout: 40_000, interval: 100 };
 const BUCKET = 'KV_polymq-cluster';

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { balanced } from '../../support/cluster/test-cluster.js';
-import { startNatsNode, warningLog } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { balanced } from '../../support/cluster/test-cluster.ts';
+import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const manual = readFileSync(join(import.meta.dirname, '../../../docs/reference/own-nats.md'), 'utf8');
 const DOCUMENTED = /^permissions \{$[^]*?^\}$/m.exec(manual)?.[0] ?? 'the manual has no permissions block';

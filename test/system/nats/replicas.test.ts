@@ -3,10 +3,10 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, headers, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { SystemClock } from '../../../src/base/clock.js';
-import { openNatsStream } from '../../../src/journal/jetstream/index.js';
-import type { Expected, FencedStream } from '../../../src/journal/jetstream/stream.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { openNatsStream } from '../../../src/journal/jetstream/index.ts';
+import type { Expected, FencedStream } from '../../../src/journal/jetstream/stream.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const EACH = 10;
 const PATIENTLY = { timeout: 60_000 };

@@ -1,10 +1,10 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startForwarded } from '../../support/cluster/test-cluster.js';
-import { natsMissing, startNats } from '../../support/cluster/nats-server.js';
-import { startSlowLink } from '../../support/cluster/slow-link.js';
-import { watchedLog } from '../../support/harness/internal-errors.js';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startForwarded } from '../../support/cluster/test-cluster.ts';
+import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
+import { startSlowLink } from '../../support/cluster/slow-link.ts';
+import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 const MIB = 1 << 20;
 const BODY = Buffer.alloc(MIB / 16);

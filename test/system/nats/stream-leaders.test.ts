@@ -2,16 +2,16 @@
 import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.js';
-import { channelName } from '../../../src/core/channel-name.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
+import type { RunningBroker } from '../../../src/app/index.ts';
+import { channelName } from '../../../src/core/channel-name.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
 import {
   natsIsAtLeast,
   natsMissing,
   startNats,
   type NatsServers,
-} from '../../support/cluster/nats-server.js';
-import { balanced, partitionsOf } from '../../support/cluster/test-cluster.js';
+} from '../../support/cluster/nats-server.ts';
+import { balanced, partitionsOf } from '../../support/cluster/test-cluster.ts';
 
 const PATIENTLY = { timeout: 60_000, interval: 100 };
 const PARTITIONS = 3;

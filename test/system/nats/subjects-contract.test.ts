@@ -2,11 +2,11 @@ import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net';
 import { connect as connectPlain, type NatsConnection } from '@nats-io/transport-node';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../src/base/clock.js';
-import { silentLog } from '../../../src/base/log.js';
-import { connectNats, NATS_CONNECTION_LIMITS } from '../../../src/cluster/nats/connection.js';
-import { connectSubjects } from '../../../src/cluster/nats/bus-connection.js';
-import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.js';
+import { ManualClock } from '../../../src/base/clock.ts';
+import { silentLog } from '../../../src/base/log.ts';
+import { connectNats, NATS_CONNECTION_LIMITS } from '../../../src/cluster/nats/connection.ts';
+import { connectSubjects } from '../../../src/cluster/nats/bus-connection.ts';
+import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 
 const { pingIntervalMs, pingsUnanswered, reconnectMs } = NATS_CONNECTION_LIMITS;
 const NOTHING = new Uint8Array(0);

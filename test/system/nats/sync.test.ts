@@ -1,16 +1,16 @@
 // A node refuses a NATS that would lose confirmed messages.
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.js';
-import { bodiesIn } from '../../support/broker/backups.js';
-import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.js';
-import { runStoreCommand } from '../../support/broker/store-command.js';
-import { startNatsNode, warningLog, type NatsSettings } from '../../support/cluster/nats-node.js';
-import { natsMissing, startNats, type NatsOptions } from '../../support/cluster/nats-server.js';
-import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { oldNatsServer } from '../../support/harness/foreign.js';
-import { freePorts } from '../../support/harness/free-port.js';
+import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
+import { bodiesIn } from '../../support/broker/backups.ts';
+import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.ts';
+import { runStoreCommand } from '../../support/broker/store-command.ts';
+import { startNatsNode, warningLog, type NatsSettings } from '../../support/cluster/nats-node.ts';
+import { natsMissing, startNats, type NatsOptions } from '../../support/cluster/nats-server.ts';
+import { IMPORTED_VARZ } from '../../support/cluster/nats-system-services.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { oldNatsServer } from '../../support/harness/foreign.ts';
+import { freePorts } from '../../support/harness/free-port.ts';
 
 const SYNCING = { jetstream: 'sync_interval: always' };
 const NOT_SYNCED = /do not sync every write: n0\. Set "sync_interval: always".*STORE_SYNC=interval/;

@@ -3,17 +3,17 @@ import { readFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLog } from '../../../src/base/log.js';
-import { connectNats, dialServer } from '../../../src/cluster/nats/connection.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { startNatsNode } from '../../support/cluster/nats-node.js';
+import { silentLog } from '../../../src/base/log.ts';
+import { connectNats, dialServer } from '../../../src/cluster/nats/connection.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { startNatsNode } from '../../support/cluster/nats-node.ts';
 import {
   natsIsAtLeast,
   natsMissing,
   startNats,
   type NatsServers,
-} from '../../support/cluster/nats-server.js';
+} from '../../support/cluster/nats-server.ts';
 
 const LOGIN = { user: 'poly', password: 'secret' };
 

@@ -2,19 +2,19 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { startPolymq, type ConfigOverrides } from '../../../src/app/index.js';
-import { NatsUnreachable } from '../../../src/cluster/join.js';
-import { TestAuthority, writePems } from '../../support/harness/certificates.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { freePort } from '../../support/harness/free-port.js';
+import { startPolymq, type ConfigOverrides } from '../../../src/app/index.ts';
+import { NatsUnreachable } from '../../../src/cluster/join.ts';
+import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { freePort } from '../../support/harness/free-port.ts';
 import {
   natsIsAtLeast,
   natsMissing,
   startNats,
   type NatsOptions,
   type NatsServers,
-} from '../../support/cluster/nats-server.js';
-import { loopbackEnvironment, programArguments } from '../../support/broker/process.js';
+} from '../../support/cluster/nats-server.ts';
+import { loopbackEnvironment, programArguments } from '../../support/broker/process.ts';
 
 const PATIENTLY = { timeout: 90_000 };
 const folder = temporaryFolder();

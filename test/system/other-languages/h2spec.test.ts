@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../support/harness/folder.js';
-import { program } from '../../support/harness/foreign.js';
-import { spawnBroker, type BrokerProcess } from '../../support/broker/process.js';
+import { temporaryFolder } from '../../support/harness/folder.ts';
+import { program } from '../../support/harness/foreign.ts';
+import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 
 const h2spec = program('h2spec');
 

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { describe, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_SHARE_GROUPS } from '../../../scripts/build-release.js';
-import { spawnBroker } from '../../support/broker/process.js';
-import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.js';
-import { temporaryFolder } from '../../support/harness/folder.js';
+import { builtRelease, RELEASE_BEFORE_SHARE_GROUPS } from '../../../scripts/build-release.ts';
+import { spawnBroker } from '../../support/broker/process.ts';
+import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
+import { temporaryFolder } from '../../support/harness/folder.ts';
 
 /** 0.6.0 does not know that a worker can hold a message of a subscription that it has left. */
 const release = builtRelease(RELEASE_BEFORE_SHARE_GROUPS);

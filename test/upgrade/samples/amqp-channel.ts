@@ -1,6 +1,6 @@
 import { connect, type ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
-import type { PortOf } from '../../support/stored-samples/contents.js';
+import type { PortOf } from '../../support/stored-samples/contents.ts';
 
 export async function withChannel(
   portOf: PortOf,

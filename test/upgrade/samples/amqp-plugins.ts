@@ -1,8 +1,8 @@
 import { expect, vi } from 'vitest';
-import { amqp10Driver } from '../../connector-rules/drivers/amqp10.js';
-import { stompDriver } from '../../connector-rules/drivers/stomp.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { createResource } from '../http.js';
+import { amqp10Driver } from '../../connector-rules/drivers/amqp10.ts';
+import { stompDriver } from '../../connector-rules/drivers/stomp.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { createResource } from '../http.ts';
 
 const SHOVEL = {
   'src-uri': 'amqp://',

@@ -1,5 +1,5 @@
 import type { SQS } from '@aws-sdk/client-sqs';
-import type { PortOf } from '../../support/stored-samples/contents.js';
+import type { PortOf } from '../../support/stored-samples/contents.ts';
 
 export function awsSettings(portOf: PortOf) {
   const credentials = { accessKeyId: 'any', secretAccessKey: 'any' };

@@ -2,9 +2,9 @@ import { EventBridge } from '@aws-sdk/client-eventbridge';
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { bodiesIn } from '../http.js';
-import { awsSettings, createQueue } from './aws-clients.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { bodiesIn } from '../http.ts';
+import { awsSettings, createQueue } from './aws-clients.ts';
 
 const EventBusName = 'shipping';
 const SCHEDULE = {

@@ -1,8 +1,8 @@
 import { Partitioners } from 'kafkajs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ADMIN, ask, createResource } from '../http.js';
-import { connectKafka } from './users.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ADMIN, ask, createResource } from '../http.ts';
+import { connectKafka } from './users.ts';
 
 /** With this memory limit, a store writes its first index pages at about 7,300 events and batches. */
 export const PAGING_MEMORY_BYTES = 2 << 20;

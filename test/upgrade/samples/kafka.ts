@@ -1,6 +1,6 @@
 import { CompressionTypes, Kafka, logLevel, Partitioners } from 'kafkajs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
 
 const topic = 'ledger';
 const groupId = 'accounts';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { take, withChannel } from './amqp-channel.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { take, withChannel } from './amqp-channel.ts';
 
 const QUEUE = 'by-customer';
 

@@ -1,7 +1,7 @@
 import type { ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { withChannel } from './amqp-channel.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { withChannel } from './amqp-channel.ts';
 
 const EXCHANGE = 'shards';
 const QUEUES = ['shard-a', 'shard-b', 'shard-c'];

@@ -1,6 +1,6 @@
 import { connect, connectAsync } from 'mqtt';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
 
 const VERSION_5 = { protocolVersion: 5, reconnectPeriod: 0 } as const;
 const SESSION = {

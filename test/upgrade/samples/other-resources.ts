@@ -5,9 +5,9 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { SNS } from '@aws-sdk/client-sns';
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask, type Call } from '../http.js';
-import { awsSettings, createQueue } from './aws-clients.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask, type Call } from '../http.ts';
+import { awsSettings, createQueue } from './aws-clients.ts';
 
 const PROJECT = '/v1/projects/test-project';
 const name = (path: string): string => `projects/test-project/${path}`;

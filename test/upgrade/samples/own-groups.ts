@@ -1,7 +1,7 @@
 import { connect, connectAsync, type IClientOptions } from 'mqtt';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ADMIN, ask } from '../http.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ADMIN, ask } from '../http.ts';
 
 const USERS = ['north', 'south'];
 const VERSION_5 = { protocolVersion: 5, reconnectPeriod: 0 } as const;

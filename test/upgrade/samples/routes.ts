@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, vi } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask, bodiesIn, browse, createResource } from '../http.js';
-import { publishMqtt } from './mqtt.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask, bodiesIn, browse, createResource } from '../http.ts';
+import { publishMqtt } from './mqtt.ts';
 
 /** One route from each sort of source. An MQTT filter is no resource. */
 const SOURCES = [

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask, bodiesIn, createResource } from '../http.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask, bodiesIn, createResource } from '../http.ts';
 
 const record = (name: string, field: string, type: string): string =>
   JSON.stringify({ type: 'record', name, fields: [{ name: field, type }] });

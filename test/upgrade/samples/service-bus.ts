@@ -1,8 +1,8 @@
 import { Agent } from 'node:http';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
 import { expect } from 'vitest';
-import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
+import { emulatorConnectionString } from '../../support/protocol-helpers/service-bus.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
 
 const DAY_MS = 86_400_000;
 /** The SDK would renew locks by its own clock, and the broker's is at the time of the recording. */

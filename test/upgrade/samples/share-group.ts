@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import { setGroup, ShareMember } from '../../support/kafka/share-member.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask } from '../http.js';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask } from '../http.ts';
 
 const TOPIC = 'shared-jobs';
 const DEAD_LETTERS = 'dlq.shared-jobs';

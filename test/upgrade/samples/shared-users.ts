@@ -1,12 +1,12 @@
 import { connect, connectAsync, type IClientOptions, type MqttClient } from 'mqtt';
 import { expect } from 'vitest';
-import { of } from '../../../src/transport/amqp10/types/value.js';
-import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.js';
-import { NativeClient } from '../../support/protocol-helpers/native-client.js';
-import type { Subscription } from '../../support/protocol-helpers/native-streams.js';
-import { RawStomp } from '../../support/protocol-helpers/raw-stomp.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ADMIN, ask, createResource } from '../http.js';
+import { of } from '../../../src/transport/amqp10/types/value.ts';
+import { LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
+import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
+import type { Subscription } from '../../support/protocol-helpers/native-streams.ts';
+import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ADMIN, ask, createResource } from '../http.ts';
 
 const USERS = ['north', 'south', 'viewer'] as const;
 type User = (typeof USERS)[number];

@@ -1,9 +1,9 @@
 import type { ConfirmChannel } from 'amqplib';
 import { expect } from 'vitest';
-import { until } from '../../support/harness/patience.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask } from '../http.js';
-import { take, withChannel } from './amqp-channel.js';
+import { until } from '../../support/harness/patience.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask } from '../http.ts';
+import { take, withChannel } from './amqp-channel.ts';
 
 const EXCHANGE = 'spread';
 const DEAD = 'spread-dead';

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask, createResource } from '../http.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask, createResource } from '../http.ts';
 
 const ROUTE = { name: 'standard', from: 'kafka.paid', to: 'sqs.paid', decode: true, standardJson: true };
 

@@ -1,13 +1,13 @@
 import { expect } from 'vitest';
-import { errorName } from '../../../src/connectors/kafka/wire/errors.js';
+import { errorName } from '../../../src/connectors/kafka/wire/errors.ts';
 import {
   logInWithPlain,
   logInWithScram,
   scramCredential,
-} from '../../support/protocol-helpers/kafka-logins.js';
-import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.js';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ADMIN } from '../http.js';
+} from '../../support/protocol-helpers/kafka-logins.ts';
+import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ADMIN } from '../http.ts';
 
 const USER = { name: 'till', password: 'the-password-of-the-till' };
 const TOPICS = ['till-sales', 'till-secrets'];

@@ -1,7 +1,7 @@
 import { Kafka, logLevel } from 'kafkajs';
 import { expect } from 'vitest';
-import type { Carried, PortOf } from '../../support/stored-samples/contents.js';
-import { ask, call, createResource, type Call } from '../http.js';
+import type { Carried, PortOf } from '../../support/stored-samples/contents.ts';
+import { ask, call, createResource, type Call } from '../http.ts';
 
 export function connectKafka(portOf: PortOf, username: string, password: string): Kafka {
   const sasl = { mechanism: 'scram-sha-256', username, password } as const;

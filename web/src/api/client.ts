@@ -1,4 +1,4 @@
-import type { WatchLine } from './types.js';
+import type { WatchLine } from './types.ts';
 
 /** An error response of the admin API. */
 export class ApiError extends Error {

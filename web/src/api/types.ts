@@ -1,5 +1,5 @@
 // The console's names for the responses of the admin API. Times are Unix milliseconds, and rates are per second.
-import type * as api from './gen/responses.js';
+import type * as api from './gen/responses.ts';
 
 export type {
   LogEvent,
@@ -23,7 +23,7 @@ export type {
   Waiting,
   WatchedMessage,
   WatchLine,
-} from './gen/responses.js';
+} from './gen/responses.ts';
 
 export type Pairs = Readonly<Record<string, string>>;
 export type Related = api.ResourceDetail['related'][number];

@@ -1,4 +1,4 @@
-import { presentationOf } from './protocols.js';
+import { presentationOf } from './protocols.ts';
 
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 });
 const SHORT = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 });

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { editableLines } from './editable-text.js';
-import { bytes, count, duration, rate, shellWord } from './format.js';
-import { jsonTokens } from './json.js';
-import { linkTo, routeOf } from './route.js';
+import { editableLines } from './editable-text.ts';
+import { bytes, count, duration, rate, shellWord } from './format.ts';
+import { jsonTokens } from './json.ts';
+import { linkTo, routeOf } from './route.ts';
 
 const pretty = (text: string): string =>
   jsonTokens(text)

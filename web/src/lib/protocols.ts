@@ -1,4 +1,4 @@
-import type { KindPresentation, Protocols } from '../api/types.js';
+import type { KindPresentation, Protocols } from '../api/types.ts';
 
 /** The kinds that belong to the broker itself. */
 const OWN_KINDS: readonly KindPresentation[] = [

@@ -1,5 +1,5 @@
-import { api } from '../api/client.js';
-import type { SignInStart, SignInToken } from '../api/gen/responses.js';
+import { api } from '../api/client.ts';
+import type { SignInStart, SignInToken } from '../api/gen/responses.ts';
 
 const PENDING_KEY = 'polymq-sign-in';
 

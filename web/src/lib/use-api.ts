@@ -1,5 +1,5 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
-import { api } from '../api/client.js';
+import { api } from '../api/client.ts';
 
 const POLL_MS = 2_000;
 /** The pause after a request is at least this many times its duration, so that a large or busy broker is asked less often. */

@@ -1,10 +1,10 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Message } from '../api/types.js';
-import { download, fromBase64 } from '../lib/download.js';
-import { bytes, count, shorten } from '../lib/format.js';
-import { hexDump } from '../lib/hex.js';
-import { BodyBlock } from '../ui/code.js';
-import { PairsSection } from './pairs-section.js';
+import type { Message } from '../api/types.ts';
+import { download, fromBase64 } from '../lib/download.ts';
+import { bytes, count, shorten } from '../lib/format.ts';
+import { hexDump } from '../lib/hex.ts';
+import { BodyBlock } from '../ui/code.tsx';
+import { PairsSection } from './pairs-section.tsx';
 
 const PREVIEW_CHARACTERS = 200;
 const HEX_BYTES_MAX = 1024;

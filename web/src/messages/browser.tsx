@@ -1,22 +1,22 @@
 import { useLayoutEffect, useState } from 'preact/hooks';
-import type { WaitReason } from '../api/gen/responses.js';
-import type { Message, Pairs, Stats } from '../api/types.js';
-import { bytes, count, moment, plural } from '../lib/format.js';
-import { presentationOf } from '../lib/protocols.js';
-import { linkTo, linkWith, setParams } from '../lib/route.js';
-import { SendCommand } from '../pages/endpoints.js';
-import { Icon } from '../ui/icon.js';
-import { Card, Tabs } from '../ui/layout.js';
-import { Empty, Failure, Loading } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { BodyButton } from './body.js';
-import { MessageDrawer } from './message-drawer.js';
-import { filterOf, SearchForm } from './search-form.js';
-import { SelectionBar } from './selection-bar.js';
-import type { Selection } from './selection.js';
-import { stateOf, stateTitlesOf } from './terms.js';
-import { useScan, type Scan, type Scope } from './use-scan.js';
-import { ConnectionLink } from '../ui/connection-link.js';
+import type { WaitReason } from '../api/gen/responses.ts';
+import type { Message, Pairs, Stats } from '../api/types.ts';
+import { bytes, count, moment, plural } from '../lib/format.ts';
+import { presentationOf } from '../lib/protocols.ts';
+import { linkTo, linkWith, setParams } from '../lib/route.ts';
+import { SendCommand } from '../pages/endpoints.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Card, Tabs } from '../ui/layout.tsx';
+import { Empty, Failure, Loading } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { BodyButton } from './body.tsx';
+import { MessageDrawer } from './message-drawer.tsx';
+import { filterOf, SearchForm } from './search-form.tsx';
+import { SelectionBar } from './selection-bar.tsx';
+import type { Selection } from './selection.ts';
+import { stateOf, stateTitlesOf } from './terms.ts';
+import { useScan, type Scan, type Scope } from './use-scan.ts';
+import { ConnectionLink } from '../ui/connection-link.tsx';
 
 const STATES = [
   ['ready', 'ready'],

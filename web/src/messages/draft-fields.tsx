@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
-import type { KindPresentation, Pairs } from '../api/types.js';
-import { toBase64 } from '../lib/download.js';
-import { ESCAPES_HELP } from '../lib/editable-text.js';
-import { bytes } from '../lib/format.js';
-import { NameField } from '../resources/form-fields.js';
-import { Icon } from '../ui/icon.js';
-import { Labelled, TextField } from '../ui/inputs.js';
-import { Failure } from '../ui/states.js';
-import type { AttributeRow, Draft } from './draft.js';
+import type { KindPresentation, Pairs } from '../api/types.ts';
+import { toBase64 } from '../lib/download.ts';
+import { ESCAPES_HELP } from '../lib/editable-text.ts';
+import { bytes } from '../lib/format.ts';
+import { NameField } from '../resources/form-fields.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Labelled, TextField } from '../ui/inputs.tsx';
+import { Failure } from '../ui/states.tsx';
+import type { AttributeRow, Draft } from './draft.ts';
 
 /** In base64, this fits in a request of the admin API. */
 const FILE_BYTES_MAX = 32 * 1024 * 1024;

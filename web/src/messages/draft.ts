@@ -1,6 +1,6 @@
-import type { KindPresentation, Message, Pairs, Resource, SendOption } from '../api/types.js';
-import { editableLines, escaped, hasUnsafe, unescaped, type EditableText } from '../lib/editable-text.js';
-import { presentationOf } from '../lib/protocols.js';
+import type { KindPresentation, Message, Pairs, Resource, SendOption } from '../api/types.ts';
+import { editableLines, escaped, hasUnsafe, unescaped, type EditableText } from '../lib/editable-text.ts';
+import { presentationOf } from '../lib/protocols.ts';
 
 export type SendTarget = Pick<Resource, 'kind' | 'id' | 'name'>;
 

@@ -1,14 +1,14 @@
 import { useMemo, useState } from 'preact/hooks';
-import type { Message } from '../api/types.js';
-import { editableLines, escaped, ESCAPES_HELP, hasUnsafe, unescaped } from '../lib/editable-text.js';
-import { bytes } from '../lib/format.js';
-import { FormDialog } from '../ui/dialog.js';
-import { PairsField, TextField, type PairList } from '../ui/inputs.js';
-import { notify } from '../ui/states.js';
-import { EDITED_BYTES_MAX } from './draft.js';
-import { TargetField } from './selection-bar.js';
-import { changeMessages } from './selection.js';
-import type { Scope } from './use-scan.js';
+import type { Message } from '../api/types.ts';
+import { editableLines, escaped, ESCAPES_HELP, hasUnsafe, unescaped } from '../lib/editable-text.ts';
+import { bytes } from '../lib/format.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { PairsField, TextField, type PairList } from '../ui/inputs.tsx';
+import { notify } from '../ui/states.tsx';
+import { EDITED_BYTES_MAX } from './draft.ts';
+import { TargetField } from './selection-bar.tsx';
+import { changeMessages } from './selection.ts';
+import type { Scope } from './use-scan.ts';
 
 interface Props {
   readonly scope: Scope;

@@ -1,16 +1,16 @@
 import { useState } from 'preact/hooks';
-import type { LogEvent } from '../api/types.js';
-import { moment } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { SendCommand } from '../pages/endpoints.js';
-import { ShortValue } from '../ui/code.js';
-import { Dialog } from '../ui/dialog.js';
-import { Card, Facts } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { Body, BodyButton } from './body.js';
-import { PairsSection } from './pairs-section.js';
+import type { LogEvent } from '../api/types.ts';
+import { moment } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SendCommand } from '../pages/endpoints.tsx';
+import { ShortValue } from '../ui/code.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { Card, Facts } from '../ui/layout.tsx';
+import { Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { Body, BodyButton } from './body.tsx';
+import { PairsSection } from './pairs-section.tsx';
 
 const NEWEST = 100;
 

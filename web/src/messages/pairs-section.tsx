@@ -1,6 +1,6 @@
-import type { Pairs } from '../api/types.js';
-import { ShortValue } from '../ui/code.js';
-import { Facts } from '../ui/layout.js';
+import type { Pairs } from '../api/types.ts';
+import { ShortValue } from '../ui/code.tsx';
+import { Facts } from '../ui/layout.tsx';
 
 export function PairsSection({
   title,

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks';
-import type { MessageFilter, Pairs } from '../api/types.js';
-import { linkWith } from '../lib/route.js';
+import type { MessageFilter, Pairs } from '../api/types.ts';
+import { linkWith } from '../lib/route.ts';
 
 /** The search in the address: `find` is the value, and `by` and `name` say where to look. */
 export function filterOf({ by, name = '', find = '' }: Pairs): MessageFilter | undefined {

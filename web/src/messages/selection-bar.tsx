@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
-import { count, plural } from '../lib/format.js';
-import { useTask } from '../lib/use-task.js';
-import { NameField } from '../resources/form-fields.js';
-import { FormDialog } from '../ui/dialog.js';
-import { Failure, notify } from '../ui/states.js';
-import { changeMessages, downloadMessages, type Selection } from './selection.js';
-import type { Scan, Scope } from './use-scan.js';
+import { count, plural } from '../lib/format.ts';
+import { useTask } from '../lib/use-task.ts';
+import { NameField } from '../resources/form-fields.tsx';
+import { FormDialog } from '../ui/dialog.tsx';
+import { Failure, notify } from '../ui/states.tsx';
+import { changeMessages, downloadMessages, type Selection } from './selection.ts';
+import type { Scan, Scope } from './use-scan.ts';
 
 interface Props {
   readonly scope: Scope;

@@ -1,8 +1,8 @@
-import { api, hasStatus, queuePath } from '../api/client.js';
-import type { Message, MessageStep } from '../api/types.js';
-import { download } from '../lib/download.js';
-import { count, plural } from '../lib/format.js';
-import type { Scope } from './use-scan.js';
+import { api, hasStatus, queuePath } from '../api/client.ts';
+import type { Message, MessageStep } from '../api/types.ts';
+import { download } from '../lib/download.ts';
+import { count, plural } from '../lib/format.ts';
+import type { Scope } from './use-scan.ts';
 
 /** The `ref` of each selected message, or all messages that match the search. */
 export type Selection = readonly string[] | 'all';

@@ -1,16 +1,16 @@
 import { useEffect, useState } from 'preact/hooks';
-import { api, resourcePath } from '../api/client.js';
-import type { PublishResult } from '../api/gen/responses.js';
-import { nameOf } from '../lib/format.js';
-import { presentationOf } from '../lib/protocols.js';
-import { linkTo } from '../lib/route.js';
-import { useDebounced } from '../lib/use-task.js';
-import { SchemaFields } from '../schemas/schema-fields.js';
-import { FormDialog } from '../ui/dialog.js';
-import { Icon } from '../ui/icon.js';
-import { TextField } from '../ui/inputs.js';
-import { notify } from '../ui/states.js';
-import { AttributesField, BodyField, PropertyFields } from './draft-fields.js';
+import { api, resourcePath } from '../api/client.ts';
+import type { PublishResult } from '../api/gen/responses.ts';
+import { nameOf } from '../lib/format.ts';
+import { presentationOf } from '../lib/protocols.ts';
+import { linkTo } from '../lib/route.ts';
+import { useDebounced } from '../lib/use-task.ts';
+import { SchemaFields } from '../schemas/schema-fields.tsx';
+import { FormDialog } from '../ui/dialog.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { TextField } from '../ui/inputs.tsx';
+import { notify } from '../ui/states.tsx';
+import { AttributesField, BodyField, PropertyFields } from './draft-fields.tsx';
 import {
   copyOf,
   EMPTY_DRAFT,
@@ -20,7 +20,7 @@ import {
   type Draft,
   type Original,
   type SendTarget,
-} from './draft.js';
+} from './draft.ts';
 
 interface Destination {
   readonly target: string;

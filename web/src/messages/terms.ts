@@ -1,5 +1,5 @@
-import type { Message } from '../api/types.js';
-import { presentationOf } from '../lib/protocols.js';
+import type { Message } from '../api/types.ts';
+import { presentationOf } from '../lib/protocols.ts';
 
 /** The titles of a queue's three counts, in the words of its protocol. */
 export function stateTitlesOf(

@@ -1,7 +1,7 @@
-import { resourcePath } from '../api/client.js';
-import type { ChannelDescription } from '../api/gen/responses.js';
-import type { ResourceDetail } from '../api/types.js';
-import { useApi } from '../lib/use-api.js';
+import { resourcePath } from '../api/client.ts';
+import type { ChannelDescription } from '../api/gen/responses.ts';
+import type { ResourceDetail } from '../api/types.ts';
+import { useApi } from '../lib/use-api.ts';
 
 /** Where a copy of a queue's message is sent: to the queue, or to its topic if it takes messages only from there. */
 export function useCopyTarget(channel: string): ResourceDetail | undefined {

@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { api, queuePath } from '../api/client.js';
-import type { Message, MessageFilter, MessageStep } from '../api/types.js';
-import { query } from '../lib/route.js';
-import { PAGE_SIZE } from '../ui/table.js';
+import { api, queuePath } from '../api/client.ts';
+import type { Message, MessageFilter, MessageStep } from '../api/types.ts';
+import { query } from '../lib/route.ts';
+import { PAGE_SIZE } from '../ui/table.tsx';
 
 export interface Scope {
   readonly channel: string;

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { watchLines } from '../api/client.js';
-import type { WatchedMessage } from '../api/types.js';
+import { watchLines } from '../api/client.ts';
+import type { WatchedMessage } from '../api/types.ts';
 
 export const SHOWN_MAX = 200;
 const WARNINGS_MAX = 5;

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks';
-import type { WatchedMessage } from '../api/types.js';
-import { count, moment } from '../lib/format.js';
-import { linkTo, setParams } from '../lib/route.js';
-import { Dialog } from '../ui/dialog.js';
-import { Card, Facts } from '../ui/layout.js';
-import { Alert, Empty, Failure } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { Body, BodyButton } from './body.js';
-import { PairsSection } from './pairs-section.js';
-import { SHOWN_MAX, useWatch, type NumberedMessage } from './use-watch.js';
+import type { WatchedMessage } from '../api/types.ts';
+import { count, moment } from '../lib/format.ts';
+import { linkTo, setParams } from '../lib/route.ts';
+import { Dialog } from '../ui/dialog.tsx';
+import { Card, Facts } from '../ui/layout.tsx';
+import { Alert, Empty, Failure } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { Body, BodyButton } from './body.tsx';
+import { PairsSection } from './pairs-section.tsx';
+import { SHOWN_MAX, useWatch, type NumberedMessage } from './use-watch.ts';
 
 /** The messages that arrive at a channel. A fixed one is watched at once, and otherwise the user chooses it. */
 export function LiveWatch(props: { readonly channel: string; readonly isFixed?: boolean }) {

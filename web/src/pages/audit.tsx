@@ -1,12 +1,12 @@
-import type { AuditEntry, AuditList } from '../api/gen/responses.js';
-import type { Pairs } from '../api/types.js';
-import { count, moment, plural } from '../lib/format.js';
-import { linkWith, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader, Tabs } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
+import type { AuditEntry, AuditList } from '../api/gen/responses.ts';
+import type { Pairs } from '../api/types.ts';
+import { count, moment, plural } from '../lib/format.ts';
+import { linkWith, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, PageHeader, Tabs } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 const ENTRIES_SHOWN = 200;
 const TITLES = {

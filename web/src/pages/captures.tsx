@@ -1,16 +1,16 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { Pairs } from '../api/types.js';
-import { moment, plural } from '../lib/format.js';
-import { linkTo, linkWith, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { BodyButton } from '../messages/body.js';
-import { BodyBlock } from '../ui/code.js';
-import { Dialog, FormDialog } from '../ui/dialog.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, Facts, PageHeader, Tabs } from '../ui/layout.js';
-import { Await, Empty, notify } from '../ui/states.js';
-import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
+import { api } from '../api/client.ts';
+import type { Pairs } from '../api/types.ts';
+import { moment, plural } from '../lib/format.ts';
+import { linkTo, linkWith, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { BodyButton } from '../messages/body.tsx';
+import { BodyBlock } from '../ui/code.tsx';
+import { Dialog, FormDialog } from '../ui/dialog.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, Facts, PageHeader, Tabs } from '../ui/layout.tsx';
+import { Await, Empty, notify } from '../ui/states.tsx';
+import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.tsx';
 
 interface Capture {
   readonly protocol: string;

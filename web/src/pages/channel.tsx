@@ -1,11 +1,11 @@
 import { useEffect } from 'preact/hooks';
-import { nameOf, typeOf } from '../lib/format.js';
-import { linkTo, type Route } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { MessageBrowser } from '../messages/browser.js';
-import { StoredEvents } from '../messages/events.js';
-import { Card, PageHeader } from '../ui/layout.js';
-import { Empty, Failure, Loading } from '../ui/states.js';
+import { nameOf, typeOf } from '../lib/format.ts';
+import { linkTo, type Route } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { MessageBrowser } from '../messages/browser.tsx';
+import { StoredEvents } from '../messages/events.tsx';
+import { Card, PageHeader } from '../ui/layout.tsx';
+import { Empty, Failure, Loading } from '../ui/states.tsx';
 
 interface Channel {
   readonly isQueue: boolean;

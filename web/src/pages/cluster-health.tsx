@@ -1,7 +1,7 @@
-import type { Cluster } from '../api/gen/responses.js';
-import { bytes, count } from '../lib/format.js';
-import { Card } from '../ui/layout.js';
-import { Table, type Column } from '../ui/table.js';
+import type { Cluster } from '../api/gen/responses.ts';
+import { bytes, count } from '../lib/format.ts';
+import { Card } from '../ui/layout.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 type Health = NonNullable<Cluster['health']>;
 

@@ -1,11 +1,11 @@
-import { hasStatus } from '../api/client.js';
-import type { Cluster } from '../api/gen/responses.js';
-import { count } from '../lib/format.js';
-import { useApi } from '../lib/use-api.js';
-import { Card, PageHeader } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { ClusterHealth } from './cluster-health.js';
+import { hasStatus } from '../api/client.ts';
+import type { Cluster } from '../api/gen/responses.ts';
+import { count } from '../lib/format.ts';
+import { useApi } from '../lib/use-api.ts';
+import { Card, PageHeader } from '../ui/layout.tsx';
+import { Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { ClusterHealth } from './cluster-health.tsx';
 
 type Member = Cluster['members'][number];
 type Partition = NonNullable<Cluster['partitions']>[number];

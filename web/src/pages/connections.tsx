@@ -1,19 +1,19 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { Pairs } from '../api/types.js';
-import { bytes, moment, plural } from '../lib/format.js';
-import { knownProtocols } from '../lib/protocols.js';
-import { linkTo, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { FormDialog } from '../ui/dialog.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, Facts, PageHeader, Mark } from '../ui/layout.js';
-import { Alert, Await, Empty, notify } from '../ui/states.js';
-import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
-import { ChannelLink } from '../ui/channel-link.js';
-import type { Connection, ConnectionList } from '../api/gen/responses.js';
-import { PauseReasons } from '../ui/pause-reasons.js';
-import { ReceiverLoad } from '../ui/receiver-load.js';
+import { api } from '../api/client.ts';
+import type { Pairs } from '../api/types.ts';
+import { bytes, moment, plural } from '../lib/format.ts';
+import { knownProtocols } from '../lib/protocols.ts';
+import { linkTo, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, Facts, PageHeader, Mark } from '../ui/layout.tsx';
+import { Alert, Await, Empty, notify } from '../ui/states.tsx';
+import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.tsx';
+import { ChannelLink } from '../ui/channel-link.tsx';
+import type { Connection, ConnectionList } from '../api/gen/responses.ts';
+import { PauseReasons } from '../ui/pause-reasons.tsx';
+import { ReceiverLoad } from '../ui/receiver-load.tsx';
 
 const CHANNELS_SHOWN = 3;
 

@@ -1,13 +1,13 @@
-import type { Topology } from '../api/types.js';
-import { age, count, nameOf, rate } from '../lib/format.js';
-import { knownProtocols } from '../lib/protocols.js';
-import { linkTo } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { deadLetterQueues, type DeadLetterQueue } from '../topology/graph.js';
-import { NodeLink } from '../topology/node-list.js';
-import { Card, PageHeader, TypeMark } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { Figure, Table, type Column } from '../ui/table.js';
+import type { Topology } from '../api/types.ts';
+import { age, count, nameOf, rate } from '../lib/format.ts';
+import { knownProtocols } from '../lib/protocols.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { deadLetterQueues, type DeadLetterQueue } from '../topology/graph.ts';
+import { NodeLink } from '../topology/node-list.tsx';
+import { Card, PageHeader, TypeMark } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { Figure, Table, type Column } from '../ui/table.tsx';
 
 const EVERY_MS = 5_000;
 const NODES_MAX = 2000;

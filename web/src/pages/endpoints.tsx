@@ -1,11 +1,11 @@
 import { Fragment } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Protocols } from '../api/types.js';
-import { shellWord } from '../lib/format.js';
-import { knownProtocols } from '../lib/protocols.js';
-import { CodeBlock, Copyable } from '../ui/code.js';
-import { Card, Mark } from '../ui/layout.js';
-import { Empty } from '../ui/states.js';
+import type { Protocols } from '../api/types.ts';
+import { shellWord } from '../lib/format.ts';
+import { knownProtocols } from '../lib/protocols.ts';
+import { CodeBlock, Copyable } from '../ui/code.tsx';
+import { Card, Mark } from '../ui/layout.tsx';
+import { Empty } from '../ui/states.tsx';
 
 type Endpoint = Protocols['listeners'][number] & { readonly url: string; readonly port: number };
 

@@ -1,5 +1,5 @@
-import { LiveWatch } from '../messages/watch.js';
-import { PageHeader } from '../ui/layout.js';
+import { LiveWatch } from '../messages/watch.tsx';
+import { PageHeader } from '../ui/layout.tsx';
 
 export function LivePage({ channel = '*' }: { readonly channel: string | undefined }) {
   return (

@@ -1,11 +1,11 @@
-import type { Memory } from '../api/gen/responses.js';
-import { bytes, moment } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { ChannelLink } from '../ui/channel-link.js';
-import { Card, Facts, PageHeader } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
+import type { Memory } from '../api/gen/responses.ts';
+import { bytes, moment } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { ChannelLink } from '../ui/channel-link.tsx';
+import { Card, Facts, PageHeader } from '../ui/layout.tsx';
+import { Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 type Holding = Memory['holders'][number];
 

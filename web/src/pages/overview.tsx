@@ -1,14 +1,14 @@
-import type { HistoryPoint, Overview, ResourceList } from '../api/types.js';
-import { bytes, count, duration, plural, rate } from '../lib/format.js';
-import { useApi } from '../lib/use-api.js';
-import { BlockedNote } from '../resources/groups.js';
-import { BACKLOG_COLUMNS } from '../resources/lists.js';
-import { ProblemCard, useProblems } from '../resources/problem-views.js';
-import { Chart, CHARTS } from '../ui/chart.js';
-import { Card, Facts, PageHeader } from '../ui/layout.js';
-import { Await } from '../ui/states.js';
-import { Table } from '../ui/table.js';
-import { Endpoints, FirstMessage } from './endpoints.js';
+import type { HistoryPoint, Overview, ResourceList } from '../api/types.ts';
+import { bytes, count, duration, plural, rate } from '../lib/format.ts';
+import { useApi } from '../lib/use-api.ts';
+import { BlockedNote } from '../resources/groups.tsx';
+import { BACKLOG_COLUMNS } from '../resources/lists.tsx';
+import { ProblemCard, useProblems } from '../resources/problem-views.tsx';
+import { Chart, CHARTS } from '../ui/chart.tsx';
+import { Card, Facts, PageHeader } from '../ui/layout.tsx';
+import { Await } from '../ui/states.tsx';
+import { Table } from '../ui/table.tsx';
+import { Endpoints, FirstMessage } from './endpoints.tsx';
 
 const EVERY_MS = 5_000;
 const QUEUES_SHOWN = 8;

@@ -1,12 +1,12 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { token } from '../api/client.js';
-import type { SignInMethods } from '../api/gen/responses.js';
+import { token } from '../api/client.ts';
+import type { SignInMethods } from '../api/gen/responses.ts';
 import logo from '../icon.svg';
-import { finishSignOn, isBackFromProvider, startSignOn } from '../lib/single-sign-on.js';
-import { useApi } from '../lib/use-api.js';
-import { useTask } from '../lib/use-task.js';
-import { Labelled } from '../ui/inputs.js';
-import { Alert, Failure } from '../ui/states.js';
+import { finishSignOn, isBackFromProvider, startSignOn } from '../lib/single-sign-on.ts';
+import { useApi } from '../lib/use-api.ts';
+import { useTask } from '../lib/use-task.ts';
+import { Labelled } from '../ui/inputs.tsx';
+import { Alert, Failure } from '../ui/states.tsx';
 
 const METHODS_MS = 60_000;
 

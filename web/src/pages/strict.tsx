@@ -1,10 +1,10 @@
-import type { StrictReport } from '../api/gen/responses.js';
-import { count, plural } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { Card, PageHeader } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
+import type { StrictReport } from '../api/gen/responses.ts';
+import { count, plural } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { Card, PageHeader } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 type Hit = StrictReport['hits'][number];
 

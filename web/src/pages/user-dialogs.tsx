@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { User, UserWithSecret } from '../api/gen/responses.js';
-import { CodeBlock } from '../ui/code.js';
-import { Dialog, FormDialog } from '../ui/dialog.js';
-import { Labelled, TextField } from '../ui/inputs.js';
-import { Alert } from '../ui/states.js';
+import { api } from '../api/client.ts';
+import type { User, UserWithSecret } from '../api/gen/responses.ts';
+import { CodeBlock } from '../ui/code.tsx';
+import { Dialog, FormDialog } from '../ui/dialog.tsx';
+import { Labelled, TextField } from '../ui/inputs.tsx';
+import { Alert } from '../ui/states.tsx';
 
 export const RIGHTS = [
   ['read', 'Read', 'The channels to receive from, one on each line. * matches any text.'],

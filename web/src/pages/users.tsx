@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
-import type { SecurityStatus, User, UserList, UserWithSecret } from '../api/gen/responses.js';
-import type { Pairs } from '../api/types.js';
-import { moment } from '../lib/format.js';
-import { useApi } from '../lib/use-api.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
-import { RemoveDialog, RIGHTS, RightsDialog, RotateDialog, SecretDialog } from './user-dialogs.js';
+import type { SecurityStatus, User, UserList, UserWithSecret } from '../api/gen/responses.ts';
+import type { Pairs } from '../api/types.ts';
+import { moment } from '../lib/format.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, PageHeader } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.tsx';
+import { RemoveDialog, RIGHTS, RightsDialog, RotateDialog, SecretDialog } from './user-dialogs.tsx';
 
 const STATUS_MS = 30_000;
 const ACTIONS = { Edit: RightsDialog, Rotate: RotateDialog, Remove: RemoveDialog };

@@ -1,17 +1,17 @@
 import { useState } from 'preact/hooks';
-import { resourcePath } from '../api/client.js';
-import type { RecordPage, TopicRecord } from '../api/gen/responses.js';
-import type { Pairs, ResourceDetail } from '../api/types.js';
-import { count, moment, plural, shorten } from '../lib/format.js';
-import { linkTo, linkWith, setParams } from '../lib/route.js';
-import { BodyButton } from '../messages/body.js';
-import { Icon } from '../ui/icon.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { PAGE_SIZE, Table, type Column } from '../ui/table.js';
-import { RecordDrawer } from './record-drawer.js';
-import { usePost } from './use-post.js';
+import { resourcePath } from '../api/client.ts';
+import type { RecordPage, TopicRecord } from '../api/gen/responses.ts';
+import type { Pairs, ResourceDetail } from '../api/types.ts';
+import { count, moment, plural, shorten } from '../lib/format.ts';
+import { linkTo, linkWith, setParams } from '../lib/route.ts';
+import { BodyButton } from '../messages/body.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { PAGE_SIZE, Table, type Column } from '../ui/table.tsx';
+import { RecordDrawer } from './record-drawer.tsx';
+import { usePost } from './use-post.ts';
 
 const KEY_CHARACTERS = 40;
 

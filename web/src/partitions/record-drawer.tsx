@@ -1,17 +1,17 @@
 import { useState } from 'preact/hooks';
-import { resourcePath } from '../api/client.js';
-import type { RecordPage, TopicRecord } from '../api/gen/responses.js';
-import type { ResourceDetail } from '../api/types.js';
-import { moment } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { Body } from '../messages/body.js';
-import { SendDialog } from '../messages/send-dialog.js';
-import { Copyable, ShortValue } from '../ui/code.js';
-import { Dialog } from '../ui/dialog.js';
-import { Icon } from '../ui/icon.js';
-import { Facts } from '../ui/layout.js';
-import { Await } from '../ui/states.js';
-import { usePost } from './use-post.js';
+import { resourcePath } from '../api/client.ts';
+import type { RecordPage, TopicRecord } from '../api/gen/responses.ts';
+import type { ResourceDetail } from '../api/types.ts';
+import { moment } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { Body } from '../messages/body.tsx';
+import { SendDialog } from '../messages/send-dialog.tsx';
+import { Copyable, ShortValue } from '../ui/code.tsx';
+import { Dialog } from '../ui/dialog.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Facts } from '../ui/layout.tsx';
+import { Await } from '../ui/states.tsx';
+import { usePost } from './use-post.ts';
 
 /** A key or a header's value. */
 function Bytes({

@@ -1,14 +1,14 @@
 import { useState } from 'preact/hooks';
-import { api, resourcePath } from '../api/client.js';
-import type { OffsetReset } from '../api/gen/responses.js';
-import type { ResourceDetail } from '../api/types.js';
-import { plural } from '../lib/format.js';
-import { FormDialog } from '../ui/dialog.js';
-import { Labelled, TextField } from '../ui/inputs.js';
-import { notify } from '../ui/states.js';
-import { Table } from '../ui/table.js';
-import { countColumn } from './tables.js';
-import { usePost } from './use-post.js';
+import { api, resourcePath } from '../api/client.ts';
+import type { OffsetReset } from '../api/gen/responses.ts';
+import type { ResourceDetail } from '../api/types.ts';
+import { plural } from '../lib/format.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { Labelled, TextField } from '../ui/inputs.tsx';
+import { notify } from '../ui/states.tsx';
+import { Table } from '../ui/table.tsx';
+import { countColumn } from './tables.tsx';
+import { usePost } from './use-post.ts';
 
 const TARGETS = {
   earliest: 'The start',

@@ -1,9 +1,9 @@
 // The cards of a topic with partitions and of a consumer group.
-import type { ResourceDetail } from '../api/types.js';
-import { bytes, count, moment } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { Card } from '../ui/layout.js';
-import { Figure, Table, type Column } from '../ui/table.js';
+import type { ResourceDetail } from '../api/types.ts';
+import { bytes, count, moment } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { Card } from '../ui/layout.tsx';
+import { Figure, Table, type Column } from '../ui/table.tsx';
 
 interface Props {
   readonly resource: ResourceDetail;

@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { Loaded } from '../lib/use-api.js';
+import { api } from '../api/client.ts';
+import type { Loaded } from '../lib/use-api.ts';
 
 /** Loads a POST route that changes nothing, whenever its body changes. The response to another body is never returned. */
 export function usePost<T>(path: string, body: object): Loaded<T> {

@@ -1,12 +1,12 @@
 import { useState } from 'preact/hooks';
-import { api, queuePath, resourcePath } from '../api/client.js';
-import type { Resource, Stats } from '../api/types.js';
-import { nameOf, plural } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { FormDialog } from '../ui/dialog.js';
-import { notify } from '../ui/states.js';
-import { NameField } from './form-fields.js';
-import { listOf } from './lists.js';
+import { api, queuePath, resourcePath } from '../api/client.ts';
+import type { Resource, Stats } from '../api/types.ts';
+import { nameOf, plural } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { notify } from '../ui/states.tsx';
+import { NameField } from './form-fields.tsx';
+import { listOf } from './lists.tsx';
 
 /** The most messages that the API moves in one request. */
 const MOVE_MESSAGES_MAX = 1000;

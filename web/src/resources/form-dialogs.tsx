@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
-import { api, resourcePath } from '../api/client.js';
-import type { Kind, Resource } from '../api/types.js';
-import { nameOf, typeOf } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { FormDialog } from '../ui/dialog.js';
-import { TypeMark } from '../ui/layout.js';
-import { notify } from '../ui/states.js';
-import { FormFields } from './form-fields.js';
-import { definitionOf, formFieldsOf, type Changes } from './form-values.js';
+import { api, resourcePath } from '../api/client.ts';
+import type { Kind, Resource } from '../api/types.ts';
+import { nameOf, typeOf } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { TypeMark } from '../ui/layout.tsx';
+import { notify } from '../ui/states.tsx';
+import { FormFields } from './form-fields.tsx';
+import { definitionOf, formFieldsOf, type Changes } from './form-values.ts';
 
 export function CreateDialog(props: {
   readonly kinds: readonly Kind[];

@@ -1,11 +1,11 @@
 import { useId } from 'preact/hooks';
-import type { Field, ResourceList } from '../api/types.js';
-import { count } from '../lib/format.js';
-import { formatValue } from '../lib/json.js';
-import { query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { useDebounced } from '../lib/use-task.js';
-import { Labelled, PairsField, TextField } from '../ui/inputs.js';
+import type { Field, ResourceList } from '../api/types.ts';
+import { count } from '../lib/format.ts';
+import { formatValue } from '../lib/json.ts';
+import { query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { useDebounced } from '../lib/use-task.ts';
+import { Labelled, PairsField, TextField } from '../ui/inputs.tsx';
 import {
   formValueOf,
   keyOf,
@@ -14,8 +14,8 @@ import {
   withPart,
   type Changes,
   type FormValue,
-} from './form-values.js';
-import { ResourcePicker } from './resource-picker.js';
+} from './form-values.ts';
+import { ResourcePicker } from './resource-picker.tsx';
 
 const SUGGESTIONS_MAX = 20;
 

@@ -1,7 +1,7 @@
-import type { Field, Kind } from '../api/types.js';
-import { isRecord, parseKeepingNumbers, formatValue } from '../lib/json.js';
-import { presentationOf } from '../lib/protocols.js';
-import { pairsToObject, type PairList } from '../ui/inputs.js';
+import type { Field, Kind } from '../api/types.ts';
+import { isRecord, parseKeepingNumbers, formatValue } from '../lib/json.ts';
+import { presentationOf } from '../lib/protocols.ts';
+import { pairsToObject, type PairList } from '../ui/inputs.tsx';
 
 export type FormValue = string | PairList;
 /** The fields that the user has changed, by `keyOf`. */

@@ -1,14 +1,14 @@
-import type { MessageGroup, MessageGroupList } from '../api/types.js';
-import { age, count, moment, plural } from '../lib/format.js';
-import { linkTo, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { stateTitlesOf } from '../messages/terms.js';
-import { countColumn } from '../partitions/tables.js';
-import { ConnectionLink } from '../ui/connection-link.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card } from '../ui/layout.js';
-import { Await } from '../ui/states.js';
-import { Figure, Table, type Column } from '../ui/table.js';
+import type { MessageGroup, MessageGroupList } from '../api/types.ts';
+import { age, count, moment, plural } from '../lib/format.ts';
+import { linkTo, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { stateTitlesOf } from '../messages/terms.ts';
+import { countColumn } from '../partitions/tables.tsx';
+import { ConnectionLink } from '../ui/connection-link.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card } from '../ui/layout.tsx';
+import { Await } from '../ui/states.tsx';
+import { Figure, Table, type Column } from '../ui/table.tsx';
 
 export function groupsLink(
   { kind, id }: { readonly kind: string; readonly id: string },

@@ -1,20 +1,20 @@
 import { useState } from 'preact/hooks';
-import type { Kind, Pairs, ResourceList } from '../api/types.js';
-import { count } from '../lib/format.js';
-import { presentationOf } from '../lib/protocols.js';
-import { linkWith, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { SendDialog } from '../messages/send-dialog.js';
-import { FirstMessage } from '../pages/endpoints.js';
-import { Icon } from '../ui/icon.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader, Tabs } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
-import { offsetOf, PAGE_SIZE, Pager, Table } from '../ui/table.js';
-import { CreateDialog } from './form-dialogs.js';
-import { LISTS, tabsOf, type List } from './lists.js';
-import { useProblems, withProblemSigns } from './problem-views.js';
-import { TreeTable } from './tree-table.js';
+import type { Kind, Pairs, ResourceList } from '../api/types.ts';
+import { count } from '../lib/format.ts';
+import { presentationOf } from '../lib/protocols.ts';
+import { linkWith, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SendDialog } from '../messages/send-dialog.tsx';
+import { FirstMessage } from '../pages/endpoints.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, PageHeader, Tabs } from '../ui/layout.tsx';
+import { Await, Empty } from '../ui/states.tsx';
+import { offsetOf, PAGE_SIZE, Pager, Table } from '../ui/table.tsx';
+import { CreateDialog } from './form-dialogs.tsx';
+import { LISTS, tabsOf, type List } from './lists.tsx';
+import { useProblems, withProblemSigns } from './problem-views.tsx';
+import { TreeTable } from './tree-table.tsx';
 
 function totalOf(kinds: readonly string[], counts: ResourceList['counts']): number {
   return kinds.reduce((sum, kind) => sum + (counts[kind] ?? 0), 0);

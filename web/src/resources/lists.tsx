@@ -1,11 +1,11 @@
-import type { Resource, Stats } from '../api/types.js';
-import { age, count, moment, nameOf, plural, rate, shorten } from '../lib/format.js';
-import { formatValue, valueAt } from '../lib/json.js';
-import { allKinds, presentationOf } from '../lib/protocols.js';
-import { linkTo } from '../lib/route.js';
-import { TypeMark } from '../ui/layout.js';
-import { Figure, type Column } from '../ui/table.js';
-import { BlockedNote, groupsLink } from './groups.js';
+import type { Resource, Stats } from '../api/types.ts';
+import { age, count, moment, nameOf, plural, rate, shorten } from '../lib/format.ts';
+import { formatValue, valueAt } from '../lib/json.ts';
+import { allKinds, presentationOf } from '../lib/protocols.ts';
+import { linkTo } from '../lib/route.ts';
+import { TypeMark } from '../ui/layout.tsx';
+import { Figure, type Column } from '../ui/table.tsx';
+import { BlockedNote, groupsLink } from './groups.tsx';
 
 const FILTER_CHARACTERS = 80;
 

@@ -1,6 +1,6 @@
-import type { Problem } from '../api/types.js';
-import { linkTo } from '../lib/route.js';
-import { groupsLink } from './groups.js';
+import type { Problem } from '../api/types.ts';
+import { linkTo } from '../lib/route.ts';
+import { groupsLink } from './groups.tsx';
 
 interface Subject {
   readonly kind: string;

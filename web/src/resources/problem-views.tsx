@@ -1,13 +1,13 @@
 // How the front page, the lists, the map and a resource's page show problems.
-import type { Problem, ProblemList, Resource } from '../api/types.js';
-import { nameOf, plural } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { useApi, type Loaded } from '../lib/use-api.js';
-import { Icon } from '../ui/icon.js';
-import { Card, TypeMark } from '../ui/layout.js';
-import { Alert, Await } from '../ui/states.js';
-import type { Column } from '../ui/table.js';
-import { ProblemAdvice } from './problem-advice.js';
+import type { Problem, ProblemList, Resource } from '../api/types.ts';
+import { nameOf, plural } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi, type Loaded } from '../lib/use-api.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Card, TypeMark } from '../ui/layout.tsx';
+import { Alert, Await } from '../ui/states.tsx';
+import type { Column } from '../ui/table.tsx';
+import { ProblemAdvice } from './problem-advice.tsx';
 
 const EVERY_MS = 5_000;
 const RESOURCES_READ = 50;

@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks';
-import type { ResourceList } from '../api/types.js';
-import { nameOf } from '../lib/format.js';
-import { formatValue, valueAt } from '../lib/json.js';
-import { query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { useDebounced } from '../lib/use-task.js';
-import { Labelled } from '../ui/inputs.js';
+import type { ResourceList } from '../api/types.ts';
+import { nameOf } from '../lib/format.ts';
+import { formatValue, valueAt } from '../lib/json.ts';
+import { query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { useDebounced } from '../lib/use-task.ts';
+import { Labelled } from '../ui/inputs.tsx';
 
 const CHOICES_MAX = 100;
 

@@ -1,11 +1,11 @@
-import type { ResourceDetail } from '../api/types.js';
-import { count, moment } from '../lib/format.js';
-import { stateTitlesOf } from '../messages/terms.js';
-import { countColumn } from '../partitions/tables.js';
-import { ShortValue } from '../ui/code.js';
-import { ConnectionLink } from '../ui/connection-link.js';
-import { Card } from '../ui/layout.js';
-import { Table, type Column } from '../ui/table.js';
+import type { ResourceDetail } from '../api/types.ts';
+import { count, moment } from '../lib/format.ts';
+import { stateTitlesOf } from '../messages/terms.ts';
+import { countColumn } from '../partitions/tables.tsx';
+import { ShortValue } from '../ui/code.tsx';
+import { ConnectionLink } from '../ui/connection-link.tsx';
+import { Card } from '../ui/layout.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 type Session = NonNullable<ResourceDetail['sessions']>[number];
 

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import type { KindPresentation, Resource } from '../api/types.js';
-import { shorten } from '../lib/format.js';
-import { formatValue } from '../lib/json.js';
-import { linkTo } from '../lib/route.js';
-import { Icon } from '../ui/icon.js';
-import { Table, type Column } from '../ui/table.js';
+import type { KindPresentation, Resource } from '../api/types.ts';
+import { shorten } from '../lib/format.ts';
+import { formatValue } from '../lib/json.ts';
+import { linkTo } from '../lib/route.ts';
+import { Icon } from '../ui/icon.tsx';
+import { Table, type Column } from '../ui/table.tsx';
 
 /** The rest of a name with more levels is shown as one. */
 const DEPTH_MAX = 12;

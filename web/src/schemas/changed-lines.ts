@@ -1,6 +1,6 @@
 import { diffArrays } from 'diff';
-import type { SubjectVersion } from '../api/gen/responses.js';
-import { jsonTokens } from '../lib/json.js';
+import type { SubjectVersion } from '../api/gen/responses.ts';
+import { jsonTokens } from '../lib/json.ts';
 
 /** The unchanged lines that are shown around a change. */
 const CONTEXT_LINES = 8;

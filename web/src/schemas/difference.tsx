@@ -1,8 +1,8 @@
 import { useMemo } from 'preact/hooks';
-import type { SubjectVersion } from '../api/gen/responses.js';
-import { plural } from '../lib/format.js';
-import { Alert } from '../ui/states.js';
-import { changedLines } from './changed-lines.js';
+import type { SubjectVersion } from '../api/gen/responses.ts';
+import { plural } from '../lib/format.ts';
+import { Alert } from '../ui/states.tsx';
+import { changedLines } from './changed-lines.ts';
 
 /** What has changed from the older of two versions to the newer. */
 export function SchemaDifference({

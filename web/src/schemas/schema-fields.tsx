@@ -1,9 +1,9 @@
 import { useEffect, useId } from 'preact/hooks';
-import type { SubjectPage } from '../api/gen/responses.js';
-import { query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { propertiesOf, type Draft, type SendTarget } from '../messages/draft.js';
-import { Labelled, TextField } from '../ui/inputs.js';
+import type { SubjectPage } from '../api/gen/responses.ts';
+import { query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { propertiesOf, type Draft, type SendTarget } from '../messages/draft.ts';
+import { Labelled, TextField } from '../ui/inputs.tsx';
 
 const SUGGESTIONS_MAX = 200;
 

@@ -1,12 +1,12 @@
-import type { Subject, SubjectPage } from '../api/gen/responses.js';
-import type { Pairs } from '../api/types.js';
-import { linkTo, query } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader } from '../ui/layout.js';
-import { Await, Empty } from '../ui/states.js';
-import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
-import { formatName, TopicLink } from './subject-page.js';
+import type { Subject, SubjectPage } from '../api/gen/responses.ts';
+import type { Pairs } from '../api/types.ts';
+import { linkTo, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, PageHeader } from '../ui/layout.tsx';
+import { Await, Empty } from '../ui/states.tsx';
+import { offsetOf, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.tsx';
+import { formatName, TopicLink } from './subject-page.tsx';
 
 /** Each request may go on to an external registry. */
 const POLL_MS = 10_000;

@@ -1,12 +1,12 @@
-import type { Subject, SubjectVersion } from '../api/gen/responses.js';
-import type { Pairs } from '../api/types.js';
-import { linkTo, query, setParams } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { ChannelLink } from '../ui/channel-link.js';
-import { BodyBlock } from '../ui/code.js';
-import { Card, Facts, PageHeader } from '../ui/layout.js';
-import { Await } from '../ui/states.js';
-import { SchemaDifference } from './difference.js';
+import type { Subject, SubjectVersion } from '../api/gen/responses.ts';
+import type { Pairs } from '../api/types.ts';
+import { linkTo, query, setParams } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { ChannelLink } from '../ui/channel-link.tsx';
+import { BodyBlock } from '../ui/code.tsx';
+import { Card, Facts, PageHeader } from '../ui/layout.tsx';
+import { Await } from '../ui/states.tsx';
+import { SchemaDifference } from './difference.tsx';
 
 const FORMATS: Pairs = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
 

@@ -1,5 +1,5 @@
-import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
-import { compact, rate } from '../lib/format.js';
+import type { Topology, TopologyEdge, TopologyNode } from '../api/types.ts';
+import { compact, rate } from '../lib/format.ts';
 
 export interface DeadLetterQueue {
   readonly queue: TopologyNode;

@@ -1,8 +1,8 @@
 // Makes a large topology legible by drawing groups of resources as single nodes, which can be opened.
-import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
-import { count, nameOf, plural, typeOf } from '../lib/format.js';
-import { presentationOf } from '../lib/protocols.js';
-import { connectedParts } from './geometry.js';
+import type { Topology, TopologyEdge, TopologyNode } from '../api/types.ts';
+import { count, nameOf, plural, typeOf } from '../lib/format.ts';
+import { presentationOf } from '../lib/protocols.ts';
+import { connectedParts } from './geometry.ts';
 
 /** What a window can show legibly. A node with edges takes two places. */
 const ROOM = { places: 60, edges: 40, edgesOfOneNode: 12 } as const;

@@ -7,7 +7,7 @@ import {
   type Layout,
   type Point,
   type Shape,
-} from './geometry.js';
+} from './geometry.ts';
 
 const GAP = 44;
 const NODE_GAP = 18;

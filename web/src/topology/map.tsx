@@ -1,12 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { TopologyEdge, TopologyNode } from '../api/types.js';
-import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.js';
-import { colorStyle, presentationOf } from '../lib/protocols.js';
-import { linkWith } from '../lib/route.js';
-import { ProblemAlerts } from '../resources/problem-views.js';
-import { Icon } from '../ui/icon.js';
-import { Facts, TypeMark } from '../ui/layout.js';
-import { Alert, Loading } from '../ui/states.js';
+import type { TopologyEdge, TopologyNode } from '../api/types.ts';
+import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.ts';
+import { colorStyle, presentationOf } from '../lib/protocols.ts';
+import { linkWith } from '../lib/route.ts';
+import { ProblemAlerts } from '../resources/problem-views.tsx';
+import { Icon } from '../ui/icon.tsx';
+import { Facts, TypeMark } from '../ui/layout.tsx';
+import { Alert, Loading } from '../ui/states.tsx';
 import {
   curveThrough,
   LABEL_HEIGHT,
@@ -15,11 +15,11 @@ import {
   type Layout,
   type Point,
   type Shape,
-} from './geometry.js';
-import { figuresOf, flowOf, hubOf, labelOf, pathsThrough } from './graph.js';
-import type { MapGraph, MapNode } from './groups.js';
-import { NodeLink } from './node-list.js';
-import { useViewport, ZOOM_STEP } from './use-viewport.js';
+} from './geometry.ts';
+import { figuresOf, flowOf, hubOf, labelOf, pathsThrough } from './graph.ts';
+import type { MapGraph, MapNode } from './groups.ts';
+import { NodeLink } from './node-list.tsx';
+import { useViewport, ZOOM_STEP } from './use-viewport.ts';
 
 const DESCRIPTION =
   'Topology map. Arrow keys move it, and plus and minus zoom. The list view has the same content.';

@@ -1,10 +1,10 @@
-import type { Topology, TopologyEdge, TopologyNode } from '../api/types.js';
-import { count, nameOf, rate } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { BlockedNote, groupsLink } from '../resources/groups.js';
-import { TypeMark } from '../ui/layout.js';
-import { Figure, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.js';
-import { edgesBySource, flowOf, labelOf } from './graph.js';
+import type { Topology, TopologyEdge, TopologyNode } from '../api/types.ts';
+import { count, nameOf, rate } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { BlockedNote, groupsLink } from '../resources/groups.tsx';
+import { TypeMark } from '../ui/layout.tsx';
+import { Figure, PAGE_SIZE, Pager, Table, type Column } from '../ui/table.tsx';
+import { edgesBySource, flowOf, labelOf } from './graph.ts';
 
 export function NodeLink({ node }: { readonly node: TopologyNode }) {
   if (node.resourceId === undefined || node.missing) return <b>{nameOf(node)}</b>;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import type { Topology, TopologyNode } from '../api/types.js';
-import { NODE_HEIGHT, NODE_WIDTH } from './geometry.js';
-import { deadLetterQueues, figuresOf, withAliasesAsEdges } from './graph.js';
-import { openGroups } from './groups.js';
-import { layOut } from './layout.js';
+import type { Topology, TopologyNode } from '../api/types.ts';
+import { NODE_HEIGHT, NODE_WIDTH } from './geometry.ts';
+import { deadLetterQueues, figuresOf, withAliasesAsEdges } from './graph.ts';
+import { openGroups } from './groups.ts';
+import { layOut } from './layout.ts';
 
 /** Nodes are `role:name`, and edges are `from relation to`. */
 function topologyOf(...lines: string[]): Topology {

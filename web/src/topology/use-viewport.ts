@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef } from 'preact/hooks';
-import type { Point, Size } from './geometry.js';
+import type { Point, Size } from './geometry.ts';
 
 const MARGIN_PX = 28;
 const [SCALE_MIN, SCALE_MAX, FIT_SCALE_MAX] = [0.03, 2.5, 1.1];

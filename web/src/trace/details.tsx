@@ -1,7 +1,7 @@
-import type { TraceEvent, Waiting } from '../api/types.js';
-import { linkTo } from '../lib/route.js';
-import { ConnectionLink } from '../ui/connection-link.js';
-import { detailsOf } from './journey.js';
+import type { TraceEvent, Waiting } from '../api/types.ts';
+import { linkTo } from '../lib/route.ts';
+import { ConnectionLink } from '../ui/connection-link.tsx';
+import { detailsOf } from './journey.ts';
 
 /** A delivery also names the consumer's connection. */
 export function EventDetails({ event }: { readonly event: TraceEvent }) {

@@ -1,5 +1,5 @@
-import type { TraceEvent } from '../api/types.js';
-import { duration } from '../lib/format.js';
+import type { TraceEvent } from '../api/types.ts';
+import { duration } from '../lib/format.ts';
 
 /** A message at one resource. */
 export interface Lane {

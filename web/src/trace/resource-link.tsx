@@ -1,5 +1,5 @@
-import type { TraceEvent } from '../api/types.js';
-import { linkTo } from '../lib/route.js';
+import type { TraceEvent } from '../api/types.ts';
+import { linkTo } from '../lib/route.ts';
 
 /** The events that an exchange can have too. All others happen in a queue. */
 const AT_EXCHANGES = ['published', 'dropped', 'fault'];

@@ -1,11 +1,11 @@
-import type { Pairs, Trace, TracedMessage } from '../api/types.js';
-import { moment, plural } from '../lib/format.js';
-import { linkTo } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { Card, Mark } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { Timeline } from './timeline.js';
+import type { Pairs, Trace, TracedMessage } from '../api/types.ts';
+import { moment, plural } from '../lib/format.ts';
+import { linkTo } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { Card, Mark } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { Timeline } from './timeline.tsx';
 
 const COLUMNS: readonly Column<TracedMessage>[] = [
   { title: 'Time', show: ({ at }) => moment(at) },

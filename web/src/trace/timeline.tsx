@@ -1,9 +1,9 @@
-import type { Trace, Waiting } from '../api/types.js';
-import { duration, moment, plural } from '../lib/format.js';
-import { Card, Mark } from '../ui/layout.js';
-import { EventDetails, WaitDetails } from './details.js';
-import { lanesOf, toneOf, type Lane } from './journey.js';
-import { ResourceLink } from './resource-link.js';
+import type { Trace, Waiting } from '../api/types.ts';
+import { duration, moment, plural } from '../lib/format.ts';
+import { Card, Mark } from '../ui/layout.tsx';
+import { EventDetails, WaitDetails } from './details.tsx';
+import { lanesOf, toneOf, type Lane } from './journey.ts';
+import { ResourceLink } from './resource-link.tsx';
 
 const INDENT_LEVELS_MAX = 4;
 

@@ -1,19 +1,19 @@
 import { useState } from 'preact/hooks';
-import type { Pairs, Trace, TraceEvent } from '../api/types.js';
-import { moment, shorten } from '../lib/format.js';
-import { linkTo, query, setParams } from '../lib/route.js';
-import { useApi } from '../lib/use-api.js';
-import { SearchForm } from '../messages/search-form.js';
-import { SearchBox } from '../ui/inputs.js';
-import { Card, PageHeader, Mark } from '../ui/layout.js';
-import { Alert, Await, Empty } from '../ui/states.js';
-import { Table, type Column } from '../ui/table.js';
-import { EventDetails } from './details.js';
-import { toneOf } from './journey.js';
-import { ResourceLink } from './resource-link.js';
-import { searchOf, SearchResults, Warnings } from './search-results.js';
-import { Timeline } from './timeline.js';
-import { TraceSwitch } from './trace-switch.js';
+import type { Pairs, Trace, TraceEvent } from '../api/types.ts';
+import { moment, shorten } from '../lib/format.ts';
+import { linkTo, query, setParams } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
+import { SearchForm } from '../messages/search-form.tsx';
+import { SearchBox } from '../ui/inputs.tsx';
+import { Card, PageHeader, Mark } from '../ui/layout.tsx';
+import { Alert, Await, Empty } from '../ui/states.tsx';
+import { Table, type Column } from '../ui/table.tsx';
+import { EventDetails } from './details.tsx';
+import { toneOf } from './journey.ts';
+import { ResourceLink } from './resource-link.tsx';
+import { searchOf, SearchResults, Warnings } from './search-results.tsx';
+import { Timeline } from './timeline.tsx';
+import { TraceSwitch } from './trace-switch.tsx';
 
 const ID_CHARACTERS = 14;
 

@@ -1,10 +1,10 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.js';
-import type { TraceSettings } from '../api/types.js';
-import { useApi } from '../lib/use-api.js';
-import { FormDialog } from '../ui/dialog.js';
-import { TextField } from '../ui/inputs.js';
-import { notify } from '../ui/states.js';
+import { api } from '../api/client.ts';
+import type { TraceSettings } from '../api/types.ts';
+import { useApi } from '../lib/use-api.ts';
+import { FormDialog } from '../ui/dialog.tsx';
+import { TextField } from '../ui/inputs.tsx';
+import { notify } from '../ui/states.tsx';
 
 export function TraceSwitch() {
   const { data, refresh } = useApi<TraceSettings>('trace/settings', 0);

@@ -1,4 +1,4 @@
-import { linkTo } from '../lib/route.js';
+import { linkTo } from '../lib/route.ts';
 
 /** Links to the resource that has a channel name. */
 export function ChannelLink({ channel }: { readonly channel: string }) {

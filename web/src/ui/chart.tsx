@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
 import 'uplot/dist/uPlot.min.css';
-import type { HistoryPoint } from '../api/types.js';
-import { compact, count, duration, moment, rate } from '../lib/format.js';
+import type { HistoryPoint } from '../api/types.ts';
+import { compact, count, duration, moment, rate } from '../lib/format.ts';
 
 const HEIGHT_PX = 150;
 const SHOWN_SECONDS_MIN = 60;

@@ -1,9 +1,9 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { download, fromBase64 } from '../lib/download.js';
-import { count } from '../lib/format.js';
-import { jsonTokens } from '../lib/json.js';
-import { Icon } from './icon.js';
-import { notify } from './states.js';
+import { download, fromBase64 } from '../lib/download.ts';
+import { count } from '../lib/format.ts';
+import { jsonTokens } from '../lib/json.ts';
+import { Icon } from './icon.tsx';
+import { notify } from './states.tsx';
 
 const COPIED_MS = 1_500;
 /** A longer text is cut to a preview, because a browser needs about a second to lay out each megabyte. */

@@ -1,5 +1,5 @@
-import type { ConsumerConnection } from '../api/gen/responses.js';
-import { linkTo } from '../lib/route.js';
+import type { ConsumerConnection } from '../api/gen/responses.ts';
+import { linkTo } from '../lib/route.ts';
 
 /** Links to a consumer's connection, by its name and address. */
 export function ConnectionLink({ connection }: { readonly connection: ConsumerConnection }) {

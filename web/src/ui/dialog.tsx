@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
-import { useTask } from '../lib/use-task.js';
-import { Icon } from './icon.js';
-import { Failure } from './states.js';
+import { useTask } from '../lib/use-task.ts';
+import { Icon } from './icon.tsx';
+import { Failure } from './states.tsx';
 
 interface DialogProps {
   readonly title: string;

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useRef, useState } from 'preact/hooks';
-import { setParams } from '../lib/route.js';
-import { useDebounced } from '../lib/use-task.js';
-import { Icon } from './icon.js';
+import { setParams } from '../lib/route.ts';
+import { useDebounced } from '../lib/use-task.ts';
+import { Icon } from './icon.tsx';
 
 interface ControlProps {
   readonly id: string;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
-import { typeOf } from '../lib/format.js';
-import { colorStyle, type ProtocolKey } from '../lib/protocols.js';
+import { typeOf } from '../lib/format.ts';
+import { colorStyle, type ProtocolKey } from '../lib/protocols.ts';
 
 export function PageHeader(props: {
   readonly title: string;

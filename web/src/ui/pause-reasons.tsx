@@ -1,4 +1,4 @@
-import type { Connection } from '../api/gen/responses.js';
+import type { Connection } from '../api/gen/responses.ts';
 
 type Reason = NonNullable<Connection['pauseReasons']>[number];
 

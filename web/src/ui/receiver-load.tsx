@@ -1,5 +1,5 @@
-import type { Receiver } from '../api/gen/responses.js';
-import { count } from '../lib/format.js';
+import type { Receiver } from '../api/gen/responses.ts';
+import { count } from '../lib/format.ts';
 
 /** A consumer's unacknowledged messages and its prefetch, with a badge when it takes no more. */
 export function ReceiverLoad({ of: { prefetch, unacknowledged, paused } }: { readonly of: Receiver }) {

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Loaded } from '../lib/use-api.js';
-import { Icon, type IconName } from './icon.js';
+import type { Loaded } from '../lib/use-api.ts';
+import { Icon, type IconName } from './icon.tsx';
 
 export function Alert({
   tone = 'warning',

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
-import { count } from '../lib/format.js';
-import { linkWith, setParams } from '../lib/route.js';
+import { count } from '../lib/format.ts';
+import { linkWith, setParams } from '../lib/route.ts';
 
 export const PAGE_SIZE = 50;
 

@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConfirmChannel, Options } from 'amqplib';
-import { amqp } from '../../../../test/support/uniform-clients/amqp.js';
-import { frame } from '../../../../test/support/protocol-helpers/raw-stomp.js';
-import { callHttp } from '../../../client/call-http.js';
-import type { Scene } from '../../case.js';
-import { callStomp, inParallel, open, openStomp, times } from '../../clients.js';
-import { costly } from './costly.js';
+import { amqp } from '../../../../test/support/uniform-clients/amqp.ts';
+import { frame } from '../../../../test/support/protocol-helpers/raw-stomp.ts';
+import { callHttp } from '../../../client/call-http.ts';
+import type { Scene } from '../../case.ts';
+import { callStomp, inParallel, open, openStomp, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 const BODY = Buffer.from('m');
 const UNCONFIRMED_MAX = 5000;

@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import rhea, { type Connection, type EventContext, type Message, type Sender } from 'rhea';
-import { Peer } from '../../../../test/support/uniform-clients/amqp10-peer.js';
-import { manageEntity } from '../../../client/service-bus.js';
-import type { Scene } from '../../case.js';
-import { inParallel, times } from '../../clients.js';
-import { declareQueue, fill } from './amqp.js';
-import { costly, COSTLY_LIKE, LIKE_TEXT } from './costly.js';
+import { Peer } from '../../../../test/support/uniform-clients/amqp10-peer.ts';
+import { manageEntity } from '../../../client/service-bus.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, times } from '../../clients.ts';
+import { declareQueue, fill } from './amqp.ts';
+import { costly, COSTLY_LIKE, LIKE_TEXT } from './costly.ts';
 
 const BATCH_FORMAT = 0x8001_3700;
 const MISSED: Message = { body: 'm', application_properties: { text: LIKE_TEXT } };

@@ -1,12 +1,12 @@
-import { arnOf } from '../../../../test/support/uniform-clients/aws.js';
-import type { Client } from '../../../../test/support/uniform-clients/client.js';
-import { eventBridge } from '../../../../test/support/uniform-clients/eventbridge.js';
-import { sns } from '../../../../test/support/uniform-clients/sns.js';
-import { sqs } from '../../../../test/support/uniform-clients/sqs.js';
-import { SqsConnection } from '../../../client/sqs.js';
-import type { Scene } from '../../case.js';
-import { inParallel, open, times } from '../../clients.js';
-import { costly } from './costly.js';
+import { arnOf } from '../../../../test/support/uniform-clients/aws.ts';
+import type { Client } from '../../../../test/support/uniform-clients/client.ts';
+import { eventBridge } from '../../../../test/support/uniform-clients/eventbridge.ts';
+import { sns } from '../../../../test/support/uniform-clients/sns.ts';
+import { sqs } from '../../../../test/support/uniform-clients/sqs.ts';
+import { SqsConnection } from '../../../client/sqs.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, open, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 /** Returns their ARNs. */
 async function createQueues(scene: Scene, prefix: string, count: number): Promise<string[]> {

@@ -1,4 +1,4 @@
-import type { Case, Protocol } from '../../case.js';
+import type { Case, Protocol } from '../../case.ts';
 
 /** A protocol's costliest legal requests, by the names of their variants. */
 export function costly(protocol: Protocol, variants: Readonly<Record<string, Case['run']>>): Case[] {

@@ -1,10 +1,10 @@
-import { COSTLY_AMQP, COSTLY_STOMP } from './amqp.js';
-import { COSTLY_AMQP10, COSTLY_SERVICE_BUS } from './amqp10.js';
-import { COSTLY_AWS, COSTLY_EVENTBRIDGE } from './aws.js';
-import { COSTLY_KAFKA } from './kafka.js';
-import { COSTLY_MQTT } from './mqtt.js';
-import { COSTLY_CLOUDEVENTS, COSTLY_NATIVE } from './native.js';
-import { COSTLY_PUBSUB } from './pubsub.js';
+import { COSTLY_AMQP, COSTLY_STOMP } from './amqp.ts';
+import { COSTLY_AMQP10, COSTLY_SERVICE_BUS } from './amqp10.ts';
+import { COSTLY_AWS, COSTLY_EVENTBRIDGE } from './aws.ts';
+import { COSTLY_KAFKA } from './kafka.ts';
+import { COSTLY_MQTT } from './mqtt.ts';
+import { COSTLY_CLOUDEVENTS, COSTLY_NATIVE } from './native.ts';
+import { COSTLY_PUBSUB } from './pubsub.ts';
 
 export const COSTLY = [
   COSTLY_AWS,

@@ -1,11 +1,11 @@
 import { gzipSync } from 'node:zlib';
-import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
-import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { KafkaWireClient } from '../../../../test/support/protocol-helpers/kafka-wire.js';
-import { withPayload } from '../../../../test/support/kafka/batches.js';
-import type { Scene } from '../../case.js';
-import { inParallel, requireKafkaSuccess, times } from '../../clients.js';
-import { costly } from './costly.js';
+import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.ts';
+import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.ts';
+import { KafkaWireClient } from '../../../../test/support/protocol-helpers/kafka-wire.ts';
+import { withPayload } from '../../../../test/support/kafka/batches.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, requireKafkaSuccess, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 async function connect({ port, defer }: Scene): Promise<KafkaWireClient> {
   const client = await KafkaWireClient.connect(port('kafka'));

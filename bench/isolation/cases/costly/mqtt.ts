@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { generate } from 'mqtt-packet';
-import { mqtt } from '../../../../test/support/uniform-clients/mqtt.js';
-import { connectMqtt } from '../../../client/mqtt.js';
-import type { Scene } from '../../case.js';
-import { inParallel, open, times } from '../../clients.js';
-import { costly } from './costly.js';
+import { mqtt } from '../../../../test/support/uniform-clients/mqtt.ts';
+import { connectMqtt } from '../../../client/mqtt.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, open, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 async function connectRaw({ port, defer }: Scene, clientId: string): ReturnType<typeof connectMqtt> {
   const client = await connectMqtt(port('mqtt'), { clientId, clean: true });

@@ -1,13 +1,13 @@
-import { callHttp } from '../../../client/call-http.js';
+import { callHttp } from '../../../client/call-http.ts';
 import {
   eventTemplate,
   NativeConnection,
   queueMessageTemplate,
   upstreamRequest,
-} from '../../../client/native.js';
-import type { Scene } from '../../case.js';
-import { inParallel, times } from '../../clients.js';
-import { costly } from './costly.js';
+} from '../../../client/native.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 async function connect({ port, defer }: Scene): Promise<NativeConnection> {
   const connection = await NativeConnection.open(port('native-grpc'));

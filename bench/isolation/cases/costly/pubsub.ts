@@ -1,7 +1,7 @@
-import { callHttp } from '../../../client/call-http.js';
-import type { Scene } from '../../case.js';
-import { inParallel, times } from '../../clients.js';
-import { costly } from './costly.js';
+import { callHttp } from '../../../client/call-http.ts';
+import type { Scene } from '../../case.ts';
+import { inParallel, times } from '../../clients.ts';
+import { costly } from './costly.ts';
 
 function call({ port }: Scene, method: string, path: string, body?: object): Promise<string> {
   return callHttp(port('gcp'), method, `/v1/projects/p/${path}`, body);

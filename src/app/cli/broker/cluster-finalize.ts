@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import type { ClusterStatus, FinalizeOutcome } from '../../../ops/cluster-status.js';
-import { addApi, ApiClient, ApiRefusal } from '../client/api-client.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { CommandFailure, type Terminal } from '../terminal/output.js';
+import type { ClusterStatus, FinalizeOutcome } from '../../../ops/cluster-status.ts';
+import { addApi, ApiClient, ApiRefusal } from '../client/api-client.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { CommandFailure, type Terminal } from '../terminal/output.ts';
 
 /** The controller first writes two checkpoints, which may be large. */
 const WAIT_MS = 300_000;

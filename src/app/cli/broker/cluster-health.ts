@@ -1,6 +1,6 @@
-import type { ClusterHealth } from '../../../ops/cluster-status.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import { table } from '../terminal/table.js';
+import type { ClusterHealth } from '../../../ops/cluster-status.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { table } from '../terminal/table.ts';
 
 /** The exit code of `--check` when the answer is not known. */
 const EXIT_UNKNOWN = 3;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, withQuery } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { table } from '../terminal/table.js';
-import { addFinalize, formatForwarded, formatPendingUpgrade } from './cluster-finalize.js';
-import { asUnknown, formatHealth, requireYes } from './cluster-health.js';
+import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { table } from '../terminal/table.ts';
+import { addFinalize, formatForwarded, formatPendingUpgrade } from './cluster-finalize.ts';
+import { asUnknown, formatHealth, requireYes } from './cluster-health.ts';
 
 const status = v.object(
   fieldsOf(

@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/clock.js';
-import { silentLog, type Log, type LogFields } from '../../../base/log.js';
-import { BrokerError, describeError } from '../../../core/errors.js';
-import { NO_DEFINITIONS, type Definitions } from '../../../core/recovery/definitions.js';
-import { hasInitScripts } from '../../../ops/config/init-scripts.js';
-import { findProblems } from '../../serving/rehearsal.js';
-import type { Config } from '../../settings.js';
-import { IN_MEMORY_WARNING } from '../../store/journal.js';
-import type { ApiClient } from '../client/api-client.js';
-import { withBackup } from '../store/open-backup.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { warnBeforeStart } from './start-warnings.js';
-import { Warnings } from './warnings.js';
+import type { Clock } from '../../../base/clock.ts';
+import { silentLog, type Log, type LogFields } from '../../../base/log.ts';
+import { BrokerError, describeError } from '../../../core/errors.ts';
+import { NO_DEFINITIONS, type Definitions } from '../../../core/recovery/definitions.ts';
+import { hasInitScripts } from '../../../ops/config/init-scripts.ts';
+import { findProblems } from '../../serving/rehearsal.ts';
+import type { Config } from '../../settings.ts';
+import { IN_MEMORY_WARNING } from '../../store/journal.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { withBackup } from '../store/open-backup.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { warnBeforeStart } from './start-warnings.ts';
+import { Warnings } from './warnings.ts';
 
 const ALIVE_MS = 60_000;
 const EMPTY_STORE_HINT =
@@ -71,7 +71,7 @@ async function refusalsToJoin(
   clock: Clock,
   log: Log,
 ): Promise<readonly string[]> {
-  const { checkJoin } = await import('../../cluster/join-check.js');
+  const { checkJoin } = await import('../../cluster/join-check.ts');
   try {
     await checkJoin({ config, partitions, clock, log });
     return [];
@@ -83,14 +83,14 @@ async function refusalsToJoin(
 
 /** Reads the files of the stages that a rehearsal leaves out, because they connect to NATS or run programs. */
 async function checkFiles({ store, nats, initScripts }: Config): Promise<void> {
-  if (store.engine === 'nats') (await import('../../cluster/nats-files.js')).requireNatsFiles(nats);
-  if (hasInitScripts(initScripts)) (await import('../../dev/init-scripts.js')).findInitScripts(initScripts);
+  if (store.engine === 'nats') (await import('../../cluster/nats-files.ts')).requireNatsFiles(nats);
+  if (hasInitScripts(initScripts)) (await import('../../dev/init-scripts.ts')).findInitScripts(initScripts);
 }
 
 /** Uses a backup's snapshot, which earlier releases offer too, and reads no message body. */
 async function readState(api: ApiClient, clock: Clock): Promise<RunningState> {
-  const { definitionsInSnapshot } = await import('../../backup/snapshot-definitions.js');
-  const { SnapshotReader } = await import('../../backup/snapshot-reader.js');
+  const { definitionsInSnapshot } = await import('../../backup/snapshot-definitions.ts');
+  const { SnapshotReader } = await import('../../backup/snapshot-reader.ts');
   const { state, partitions } = await withBackup(api, async ({ partitions: all }, fetchFrom) => {
     const [controller] = all;
     if (controller === undefined) throw api.strange();

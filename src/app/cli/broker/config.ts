@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import { showConfig } from '../../../ops/config/show.js';
-import { SETTINGS } from '../../settings.js';
-import { addApi, ApiClient } from '../client/api-client.js';
-import { addSettings, configOf, warningsOf } from '../options.js';
-import type { Terminal } from '../terminal/output.js';
+import { showConfig } from '../../../ops/config/show.ts';
+import { SETTINGS } from '../../settings.ts';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import { addSettings, configOf, warningsOf } from '../options.ts';
+import type { Terminal } from '../terminal/output.ts';
 
 export function configCommand(program: Command, terminal: Terminal): void {
   const command = program
@@ -19,7 +19,7 @@ export function configCommand(program: Command, terminal: Terminal): void {
     const loaded = await configOf(command, terminal);
     for (const { message } of warningsOf(loaded, terminal)) terminal.error(`polymq: warning: ${message}\n`);
     terminal.out(showConfig(SETTINGS, loaded.config, loaded.origins));
-    const { checkConfig } = await import('./config-check.js');
+    const { checkConfig } = await import('./config-check.ts');
     await checkConfig(loaded.config, terminal, asksBroker ? new ApiClient(command) : undefined);
   });
 }

@@ -1,12 +1,12 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { duration, printRows } from '../resources/resource-output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { Warnings, warningsField } from './warnings.js';
-import { loadOf } from '../traces/receiver-text.js';
-import { oneLine } from '../../../base/terminal-text.js';
+import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { duration, printRows } from '../resources/resource-output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { Warnings, warningsField } from './warnings.ts';
+import { loadOf } from '../traces/receiver-text.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
 
 const connection = v.looseObject(
   fieldsOf(

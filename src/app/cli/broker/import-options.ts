@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
-import type { Environment } from '../../../input/files/variables.js';
-import { readShape } from '../../../input/schemas/read.js';
-import { httpUrl } from '../../../input/schemas/shapes.js';
-import type { ImportRequest } from '../../import/imports.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
+import type { Environment } from '../../../input/files/variables.ts';
+import { readShape } from '../../../input/schemas/read.ts';
+import { httpUrl } from '../../../input/schemas/shapes.ts';
+import type { ImportRequest } from '../../import/imports.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
 
 interface Flags {
   readonly import?: readonly string[];

@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
 import { Document } from 'yaml';
-import { escapeVariables } from '../../../input/files/variables.js';
-import { hasSkipped } from '../../../connectors/kit/import-notes.js';
-import { ConfigError } from '../../../ops/config/load.js';
-import { strictPointProblems } from '../../../ops/config/test-api.js';
-import { readImports } from '../../import/imports.js';
-import { KNOWN_FORMATS } from '../../import/inputs.js';
-import type { ChartValues } from '../../import/chart-values.js';
-import { addImportOptions, importRequestOf } from './import-options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { escapeVariables } from '../../../input/files/variables.ts';
+import { hasSkipped } from '../../../connectors/kit/import-notes.ts';
+import { ConfigError } from '../../../ops/config/load.ts';
+import { strictPointProblems } from '../../../ops/config/test-api.ts';
+import { readImports } from '../../import/imports.ts';
+import { KNOWN_FORMATS } from '../../import/inputs.ts';
+import type { ChartValues } from '../../import/chart-values.ts';
+import { addImportOptions, importRequestOf } from './import-options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 
 const CHART_HEAD = "# Values for Polymq's Helm chart. See docs/kubernetes.md.\n";
 

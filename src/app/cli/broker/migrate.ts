@@ -1,13 +1,13 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { escapeLine } from '../../../base/terminal-text.js';
-import type { MigrationCommand } from '../../../connectors/kit/migration.js';
-import { BrokerError } from '../../../core/errors.js';
-import { DESCRIPTORS } from '../../serving/connectors.js';
-import { addApi, ApiClient } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { table } from '../terminal/table.js';
-import { repeated } from './import-options.js';
+import { escapeLine } from '../../../base/terminal-text.ts';
+import type { MigrationCommand } from '../../../connectors/kit/migration.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { DESCRIPTORS } from '../../serving/connectors.ts';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { table } from '../terminal/table.ts';
+import { repeated } from './import-options.ts';
 
 export function migrateCommand(program: Command, terminal: Terminal): void {
   const group = program

@@ -1,19 +1,19 @@
 import type { Command } from 'commander';
-import { SystemIds } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
-import { createLog } from '../../../ops/logging.js';
-import { keepOpenNotice, keepOpenSeconds } from '../../dev/keep-open.js';
-import { connectionDetails } from '../../dev/private-broker.js';
-import { startOnStandardPorts } from '../../dev/standard-ports.js';
-import { crashOnBugs } from '../../process/crash-on-bugs.js';
-import { collectNearLimit } from '../../process/memory-guard.js';
-import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
-import { growWithUse } from '../../process/v8-settings.js';
-import { explainListenFailure } from '../../serving/listen-failure.js';
-import { SingleNodeRoot } from '../../single-node-root.js';
-import { configOf } from '../options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { stopOnSignal } from '../terminal/stop-signals.js';
+import { SystemIds } from '../../../base/ids.ts';
+import type { Log } from '../../../base/log.ts';
+import { createLog } from '../../../ops/logging.ts';
+import { keepOpenNotice, keepOpenSeconds } from '../../dev/keep-open.ts';
+import { connectionDetails } from '../../dev/private-broker.ts';
+import { startOnStandardPorts } from '../../dev/standard-ports.ts';
+import { crashOnBugs } from '../../process/crash-on-bugs.ts';
+import { collectNearLimit } from '../../process/memory-guard.ts';
+import { releaseMemoryAfterBursts } from '../../process/memory-release.ts';
+import { growWithUse } from '../../process/v8-settings.ts';
+import { explainListenFailure } from '../../serving/listen-failure.ts';
+import { SingleNodeRoot } from '../../single-node-root.ts';
+import { configOf } from '../options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { stopOnSignal } from '../terminal/stop-signals.ts';
 
 /** `polymq dev --private`. Whoever holds the other end of standard input owns the broker, so it ends with that process. */
 export async function servePrivately(command: Command, terminal: Terminal): Promise<void> {

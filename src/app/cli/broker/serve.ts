@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { SystemClock } from '../../../base/clock.js';
-import { SystemIds } from '../../../base/ids.js';
-import { createLog, standardOutput } from '../../../ops/logging.js';
-import { crashOnBugs } from '../../process/crash-on-bugs.js';
-import { collectNearLimit } from '../../process/memory-guard.js';
-import { ConfigWatch } from '../../reload/config-watch.js';
-import type { Instance, RunningBroker } from '../../start.js';
-import { VERSION } from '../../version.js';
-import { releaseMemoryAfterBursts } from '../../process/memory-release.js';
-import { growWithUse } from '../../process/v8-settings.js';
+import { SystemClock } from '../../../base/clock.ts';
+import { SystemIds } from '../../../base/ids.ts';
+import { createLog, standardOutput } from '../../../ops/logging.ts';
+import { crashOnBugs } from '../../process/crash-on-bugs.ts';
+import { collectNearLimit } from '../../process/memory-guard.ts';
+import { ConfigWatch } from '../../reload/config-watch.ts';
+import type { Instance, RunningBroker } from '../../start.ts';
+import { VERSION } from '../../version.ts';
+import { releaseMemoryAfterBursts } from '../../process/memory-release.ts';
+import { growWithUse } from '../../process/v8-settings.ts';
 import {
   addSettings,
   configOf,
@@ -16,10 +16,10 @@ import {
   warningsOf,
   shortenHelp,
   standardPortsOption,
-} from '../options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { stopOnSignal } from '../terminal/stop-signals.js';
-import { warnBeforeStart } from './start-warnings.js';
+} from '../options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { stopOnSignal } from '../terminal/stop-signals.ts';
+import { warnBeforeStart } from './start-warnings.ts';
 
 const ALIVE_MS = 60_000;
 const LOOPBACK_ONLY =
@@ -48,7 +48,7 @@ export function devCommand(program: Command, terminal: Terminal): void {
     .setOptionValue('profile', 'dev')
     .action(async () => {
       if (command.getOptionValue('private') === true)
-        await (await import('./private.js')).servePrivately(command, terminal);
+        await (await import('./private.ts')).servePrivately(command, terminal);
       else if (command.getOptionValue('standardPorts') === true)
         throw new CommandFailure(EXIT.usage, [
           '--standard-ports needs --private. Without it, they are the default',
@@ -78,9 +78,9 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
     log.info(LOOPBACK_ONLY);
 
   // Loaded here, so that the other commands do not wait for the whole broker.
-  const { createInstance } = await import('../../start.js');
-  const { runUntilStopped, StartFailed, StoreLost } = await import('../../process/run.js');
-  const banner = config.log.banner ? (await import('../../dev/banner.js')).banner : undefined;
+  const { createInstance } = await import('../../start.ts');
+  const { runUntilStopped, StartFailed, StoreLost } = await import('../../process/run.ts');
+  const banner = config.log.banner ? (await import('../../dev/banner.ts')).banner : undefined;
   const clock = new SystemClock();
   const passedCheck = {};
   const make = (isPatient: boolean): Instance =>

@@ -1,6 +1,6 @@
-import type { Log } from '../../../base/log.js';
-import { DESCRIPTORS, enabledConnectors } from '../../serving/connectors.js';
-import { SETTINGS, type Config } from '../../settings.js';
+import type { Log } from '../../../base/log.ts';
+import { DESCRIPTORS, enabledConnectors } from '../../serving/connectors.ts';
+import { SETTINGS, type Config } from '../../settings.ts';
 
 const SWITCH_VARIABLES = SETTINGS.filter(({ key }) =>
   DESCRIPTORS.some(({ switches }) => switches.includes(key)),

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { ApiRefusal, inPath, type ApiClient } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
+import { ApiRefusal, inPath, type ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
 
 /** The optional `warnings` field of an API response. */
 export const warningsField = { warnings: v.optional(v.array(v.string()), []) };

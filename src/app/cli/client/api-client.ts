@@ -3,13 +3,13 @@ import { request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { stringifyExactJson } from '../../../base/exact-json.js';
-import { tryParseJson } from '../../../base/json.js';
-import { decryptKey } from '../../../input/files/private-key.js';
-import { FileError, readPemFile } from '../../../input/files/read-file.js';
-import { connectionHint, plainReason, type ConnectionFailure } from './connection-hints.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { tlsFilesProblem } from '../../../input/files/key-pair.js';
+import { stringifyExactJson } from '../../../base/exact-json.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { decryptKey } from '../../../input/files/private-key.ts';
+import { FileError, readPemFile } from '../../../input/files/read-file.ts';
+import { connectionHint, plainReason, type ConnectionFailure } from './connection-hints.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { tlsFilesProblem } from '../../../input/files/key-pair.ts';
 
 /** The help does not show their values. */
 const SECRET_VARIABLES = ['POLYMQ_TOKEN', 'POLYMQ_KEY_PASSPHRASE'];

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { fieldsOf, responses } from './response-fields.js';
+import { fieldsOf, responses } from './response-fields.ts';
 
 describe('the fields that a command checks', () => {
   const status = v.object(fieldsOf(responses.Cluster, 'members'));

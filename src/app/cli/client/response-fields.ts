@@ -1,6 +1,6 @@
 import type * as v from 'valibot';
 
-export * as responses from '../../../ops/api/responses/schemas.js';
+export * as responses from '../../../ops/api/responses/schemas.ts';
 
 /**
  * The named fields of a response's schema. A command checks only the fields that it uses, so that it keeps working against an

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
-import type { Terminal } from '../terminal/output.js';
-import { parseHost, parseHosts } from './hosts.js';
+import type { Terminal } from '../terminal/output.ts';
+import { parseHost, parseHosts } from './hosts.ts';
 
 const STORAGE_DEFAULT = '10GiB';
 const STORAGE_BYTES_MIN = 64 * 1024 ** 2;
@@ -31,7 +31,7 @@ export function clusterInitCommand(program: Command, terminal: Terminal): void {
     )
     .option('--add', 'add the hosts that have no folder yet to the cluster in this folder')
     .action(async (folder: string, { hosts, storage, add = false }: Options) => {
-      const { addHosts, initCluster } = await import('./init.js');
+      const { addHosts, initCluster } = await import('./init.ts');
       const request = { folder: resolve(folder), hosts, terminal };
       if (add) await addHosts(request, storage);
       else await initCluster(request, storage ?? parseStorage(STORAGE_DEFAULT));
@@ -42,7 +42,7 @@ export function clusterInitCommand(program: Command, terminal: Terminal): void {
     .argument('<folder>', 'the folder that `cluster init` wrote')
     .argument('<host>', 'the name or IP address that it had in --hosts', parseHost)
     .action(async (folder: string, host: string) => {
-      const { removeHost } = await import('./remove-host.js');
+      const { removeHost } = await import('./remove-host.ts');
       await removeHost(resolve(folder), host, terminal);
     });
 }

@@ -1,6 +1,6 @@
 import { isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { InvalidArgumentError } from 'commander';
-import { isCertificateHost } from '../security/certificates.js';
+import { isCertificateHost } from '../security/certificates.ts';
 
 /** Copies of each message. Fewer would not leave a majority when a host fails. */
 export const REPLICAS = 3;

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
-import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.js';
-import { DESCRIPTORS } from '../../serving/connectors.js';
-import { formatDay, issueCertificate } from '../security/certificates.js';
+import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.ts';
+import { DESCRIPTORS } from '../../serving/connectors.ts';
+import { formatDay, issueCertificate } from '../security/certificates.ts';
 import {
   nothingWritten,
   PRIVATE,
@@ -12,7 +12,7 @@ import {
   PUBLIC,
   writeAllOrNone,
   type NewFile,
-} from '../security/new-files.js';
+} from '../security/new-files.ts';
 import {
   ADMINISTRATOR,
   besideConfig,
@@ -20,14 +20,14 @@ import {
   createAdministrator,
   LOCAL_NAMES,
   quoteForShell,
-} from '../security/secured-setup.js';
-import type { Terminal } from '../terminal/output.js';
-import { size } from '../terminal/table.js';
-import { bindAddressOf } from './hosts.js';
-import { natsClientSettings, natsConfig } from './nats-config.js';
-import { isEnoughFor, partitionsFor } from '../../../cluster/partitions/counts.js';
-import { createSecrets, formatSecrets, readSecrets, SECRETS_FILE, type ClusterSecrets } from './secrets.js';
-import { START_NATS, START_NODE, SYSTEMD_UNITS } from './systemd-units.js';
+} from '../security/secured-setup.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { size } from '../terminal/table.ts';
+import { bindAddressOf } from './hosts.ts';
+import { natsClientSettings, natsConfig } from './nats-config.ts';
+import { isEnoughFor, partitionsFor } from '../../../cluster/partitions/counts.ts';
+import { createSecrets, formatSecrets, readSecrets, SECRETS_FILE, type ClusterSecrets } from './secrets.ts';
+import { START_NATS, START_NODE, SYSTEMD_UNITS } from './systemd-units.ts';
 
 interface InitRequest {
   readonly folder: string;

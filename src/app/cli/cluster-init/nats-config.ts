@@ -1,7 +1,7 @@
-import { bracketed } from '../../../transport/net/certificate-hosts.js';
-import { besideConfig } from '../security/secured-setup.js';
-import { bindAddressOf, REPLICAS } from './hosts.js';
-import type { ClusterSecrets } from './secrets.js';
+import { bracketed } from '../../../transport/net/certificate-hosts.ts';
+import { besideConfig } from '../security/secured-setup.ts';
+import { bindAddressOf, REPLICAS } from './hosts.ts';
+import type { ClusterSecrets } from './secrets.ts';
 
 const CLIENT_PORT = 4222;
 const ROUTE_PORT = 6222;

@@ -3,9 +3,9 @@ import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as v from 'valibot';
-import { reasonOf } from '../../../base/file-error.js';
-import { createAuthority } from '../security/certificates.js';
-import { nothingWritten } from '../security/new-files.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import { createAuthority } from '../security/certificates.ts';
+import { nothingWritten } from '../security/new-files.ts';
 
 export const SECRETS_FILE = 'secrets.json';
 

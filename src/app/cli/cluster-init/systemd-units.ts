@@ -1,6 +1,6 @@
 // The units are templates whose instance name is the path of the host's folder, so that the folder can be anywhere.
-import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.js';
-import { PUBLIC, type NewFile } from '../security/new-files.js';
+import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.ts';
+import { PUBLIC, type NewFile } from '../security/new-files.ts';
 
 /** NATS's heap is mostly one file block for each stream, which is cheap to collect. By default, Go lets it double between collections. */
 export const START_NATS = 'GOGC=25 nats-server --config nats.conf';

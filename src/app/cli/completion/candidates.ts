@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
-import type { Terminal } from '../terminal/output.js';
-import { valuesOf, type Candidate, type Completion, type Slot } from './values.js';
+import type { Terminal } from '../terminal/output.ts';
+import { valuesOf, type Candidate, type Completion, type Slot } from './values.ts';
 
 /** How far the words before the cursor have come. */
 interface Position {

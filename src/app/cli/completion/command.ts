@@ -1,10 +1,10 @@
 import { Argument, type Command } from 'commander';
-import { escapeLine } from '../../../base/terminal-text.js';
-import type { Terminal } from '../terminal/output.js';
-import { candidatesFor } from './candidates.js';
-import { SCRIPTS, type Shell } from './scripts.js';
-import { quoteForBash, splitLine } from './shell-words.js';
-import type { Candidate } from './values.js';
+import { escapeLine } from '../../../base/terminal-text.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { candidatesFor } from './candidates.ts';
+import { SCRIPTS, type Shell } from './scripts.ts';
+import { quoteForBash, splitLine } from './shell-words.ts';
+import type { Candidate } from './values.ts';
 
 const DESCRIPTION_CHARS_MAX = 80;
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { quoteForBash, splitLine } from './shell-words.js';
+import { quoteForBash, splitLine } from './shell-words.ts';
 
 describe('splitLine', () => {
   it.each([

@@ -1,4 +1,4 @@
-import type { Terminal } from '../terminal/output.js';
+import type { Terminal } from '../terminal/output.ts';
 
 type Quote = '' | "'" | '"';
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import type { ProtocolDescription } from '../../../connectors/kit/presentation.js';
-import { ApiClient, withQuery } from '../client/api-client.js';
-import { CommandFailure, type Terminal } from '../terminal/output.js';
+import type { ProtocolDescription } from '../../../connectors/kit/presentation.ts';
+import { ApiClient, withQuery } from '../client/api-client.ts';
+import { CommandFailure, type Terminal } from '../terminal/output.ts';
 
 /** How long a press of Tab waits for the broker. */
 export const BROKER_WAIT_MS = 1_500;
@@ -113,7 +113,7 @@ function listOf(items: (question: Question) => Promise<readonly Candidate[]>): S
 }
 
 async function protocols(): Promise<readonly ProtocolDescription[]> {
-  return (await import('../../serving/connectors.js')).DESCRIPTORS.flatMap((one) => one.protocols);
+  return (await import('../../serving/connectors.ts')).DESCRIPTORS.flatMap((one) => one.protocols);
 }
 
 /** The broker also knows kinds that belong to no protocol. */

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Environment } from '../../../input/files/variables.js';
+import type { Environment } from '../../../input/files/variables.ts';
 
 const EXTENSIONS = ['.com', '.exe', '.bat', '.cmd'];
 

@@ -1,10 +1,10 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../../base/file-error.js';
-import type { Environment } from '../../../input/files/variables.js';
-import { CommandFailure, type Terminal } from '../terminal/output.js';
-import { batchCommand } from './batch-file.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import type { Environment } from '../../../input/files/variables.ts';
+import { CommandFailure, type Terminal } from '../terminal/output.ts';
+import { batchCommand } from './batch-file.ts';
 
 /** How long the processes that a command leaves behind have between SIGTERM and SIGKILL. */
 const LEFTOVER_GRACE_MS = 1_000;

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { addSettings, shortenHelp, standardPortsOption } from '../options.js';
-import type { Terminal } from '../terminal/output.js';
+import { addSettings, shortenHelp, standardPortsOption } from '../options.ts';
+import type { Terminal } from '../terminal/output.ts';
 
 /** `polymq exec`. */
 export function execCommand(program: Command, terminal: Terminal): void {
@@ -18,7 +18,7 @@ export function execCommand(program: Command, terminal: Terminal): void {
       '\nWith POLYMQ_KEEP_OPEN_SECONDS=300, the broker and its console stay open that long after a failure.',
     );
   shortenHelp(addSettings(command), ['log.level', 'initScripts.path']).action(async (words: string[]) => {
-    await (await import('./run.js')).runBesideBroker(words, command, terminal);
+    await (await import('./run.ts')).runBesideBroker(words, command, terminal);
   });
   // This command reads none of the variables that the flags stand for.
   for (const option of command.options)

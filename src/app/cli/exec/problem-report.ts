@@ -1,12 +1,12 @@
-import { OpenGate } from '../../../core/access/gatekeeper.js';
-import { journeyJson, searchJson } from '../../../ops/api/messages/trace.js';
-import { started } from '../../instance.js';
-import type { SingleNodeRoot } from '../../single-node-root.js';
-import { oneLine } from '../../../base/terminal-text.js';
-import type { Json } from '../../../ops/api/responses/json.js';
-import { FOUND_MAX } from '../../../ops/trace/search/find.js';
-import { journeyTree } from '../../../ops/trace/journey-text.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+import { OpenGate } from '../../../core/access/gatekeeper.ts';
+import { journeyJson, searchJson } from '../../../ops/api/messages/trace.ts';
+import { started } from '../../instance.ts';
+import type { SingleNodeRoot } from '../../single-node-root.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
+import type { Json } from '../../../ops/api/responses/json.ts';
+import { FOUND_MAX } from '../../../ops/trace/search/find.ts';
+import { journeyTree } from '../../../ops/trace/journey-text.ts';
+import { NO_HOST } from '../../../core/access/resource.ts';
 
 type Problem = NonNullable<Json<'Trace'>['messages']>[number];
 

@@ -1,4 +1,4 @@
-import type { Log, LogFields } from '../../../base/log.js';
+import type { Log, LogFields } from '../../../base/log.ts';
 
 /** Warnings of further kinds are all logged. */
 const KINDS_MAX = 1_000;

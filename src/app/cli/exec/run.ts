@@ -1,16 +1,16 @@
 import { constants } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
-import { createPrivateBroker, keepOpenSecondsOf, startPrivateBroker } from '../broker/private.js';
-import { CommandFailure, type Terminal } from '../terminal/output.js';
-import { whenNpxEnds } from '../terminal/stop-signals.js';
-import { startChild, type Child, type Ending } from './child.js';
-import { RepeatedWarnings } from './repeated-warnings.js';
-import type { Environment } from '../../../input/files/variables.js';
-import { keepOpenNotice } from '../../dev/keep-open.js';
-import { connectionDetails } from '../../dev/private-broker.js';
-import type { RunningBroker } from '../../instance.js';
-import { enabledConnectors } from '../../serving/connectors.js';
+import { createPrivateBroker, keepOpenSecondsOf, startPrivateBroker } from '../broker/private.ts';
+import { CommandFailure, type Terminal } from '../terminal/output.ts';
+import { whenNpxEnds } from '../terminal/stop-signals.ts';
+import { startChild, type Child, type Ending } from './child.ts';
+import { RepeatedWarnings } from './repeated-warnings.ts';
+import type { Environment } from '../../../input/files/variables.ts';
+import { keepOpenNotice } from '../../dev/keep-open.ts';
+import { connectionDetails } from '../../dev/private-broker.ts';
+import type { RunningBroker } from '../../instance.ts';
+import { enabledConnectors } from '../../serving/connectors.ts';
 
 const PASSED_SIGNALS: readonly NodeJS.Signals[] =
   process.platform === 'win32'
@@ -53,9 +53,9 @@ export async function runBesideBroker(
     if (ending === undefined) {
       child = startChild(words, childEnvironment(root, terminal.environment), terminal);
       ending = await child.ended;
-      if (ending !== 0) terminal.error(await (await import('./problem-report.js')).problemReport(root));
+      if (ending !== 0) terminal.error(await (await import('./problem-report.ts')).problemReport(root));
       if (root.strictHits.length > 0)
-        terminal.error((await import('./strict-report.js')).strictReport(root.strictHits));
+        terminal.error((await import('./strict-report.ts')).strictReport(root.strictHits));
       terminal.error(warnings.report());
       const { signal } = interrupted;
       if (ending !== 0 && keepOpenSeconds > 0 && !signal.aborted) {

@@ -1,4 +1,4 @@
-import type { StrictHit } from '../../../core/strict/strict-mode.js';
+import type { StrictHit } from '../../../core/strict/strict-mode.ts';
 
 /** Each rule of strict mode that was broken, with the first resource that broke it and the number of others. */
 export function strictReport(hits: readonly StrictHit[]): string {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
-import { addApi, ApiClient } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
 
 /** `polymq mcp`. */
 export function mcpCommand(program: Command, terminal: Terminal): void {
@@ -14,7 +14,7 @@ export function mcpCommand(program: Command, terminal: Terminal): void {
       if (terminal.typed === true)
         terminal.error('This command is meant to be started by an MCP client. Press Ctrl-D to end it.\n');
       // Loaded here, because the help and the completion define every command, and should not wait for the SDK.
-      const { serveMcp } = await import('./server.js');
+      const { serveMcp } = await import('./server.ts');
       await serveMcp(api, terminal, command.opts()['allowWrites'] === true);
     });
 }

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { inPath, withQuery } from '../client/api-client.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import { pathOf } from '../resources/resources.js';
-import { describeChannel, type NamedTopic } from '../broker/warnings.js';
-import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.js';
-import { searchQueue } from './queue-search.js';
-import { dataResult, RESULT_LIMITS } from './results.js';
-import { anyAnswer, READ_ONLY, tool, type Tool, type ToolContext } from './tool.js';
-import { tracePath } from './trace-path.js';
-import { recordsPath } from '../messages/records.js';
+import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { inPath, withQuery } from '../client/api-client.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { pathOf } from '../resources/resources.ts';
+import { describeChannel, type NamedTopic } from '../broker/warnings.ts';
+import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.ts';
+import { searchQueue } from './queue-search.ts';
+import { dataResult, RESULT_LIMITS } from './results.ts';
+import { anyAnswer, READ_ONLY, tool, type Tool, type ToolContext } from './tool.ts';
+import { tracePath } from './trace-path.ts';
+import { recordsPath } from '../messages/records.ts';
 
 const recordPage = v.object({
   records: v.array(anyAnswer),

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { inPath } from '../client/api-client.js';
-import { anyAnswer, type ToolContext } from './tool.js';
+import { inPath } from '../client/api-client.ts';
+import { anyAnswer, type ToolContext } from './tool.ts';
 
 /** One request examines a limited part of a queue. A call makes at most this many, and then returns its cursor. */
 const STEPS_MAX = 20;

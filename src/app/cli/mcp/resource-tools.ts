@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import { SORT_KEYS } from '../../../ops/resources/types.js';
-import { withQuery } from '../client/api-client.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import { kindsAnswer } from '../resources/resource-output.js';
-import { pathOf } from '../resources/resources.js';
-import { maxItems, offset, optionalText, resource, whole } from './inputs.js';
-import { dataResult } from './results.js';
-import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.js';
+import { SORT_KEYS } from '../../../ops/resources/types.ts';
+import { withQuery } from '../client/api-client.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { kindsAnswer } from '../resources/resource-output.ts';
+import { pathOf } from '../resources/resources.ts';
+import { maxItems, offset, optionalText, resource, whole } from './inputs.ts';
+import { dataResult } from './results.ts';
+import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.ts';
 
 const resourcePage = v.looseObject({ resources: v.array(anyAnswer) });
 

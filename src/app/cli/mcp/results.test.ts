@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { dataResult, RESULT_LIMITS } from './results.js';
+import { dataResult, RESULT_LIMITS } from './results.ts';
 
 function read(data: unknown): { notes: string; json: string; value: unknown } {
   const [{ text }] = dataResult(data).content as [{ type: 'text'; text: string }];

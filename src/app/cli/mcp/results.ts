@@ -1,5 +1,5 @@
 import type { CallToolResult } from '@modelcontextprotocol/server';
-import { isObject } from '../../../base/json.js';
+import { isObject } from '../../../base/json.ts';
 
 export const RESULT_LIMITS = {
   /** Longest text in a result, such as a body, an attribute or a name. */

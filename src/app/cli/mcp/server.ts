@@ -1,14 +1,14 @@
 import { Readable, Writable } from 'node:stream';
 import { McpServer } from '@modelcontextprotocol/server';
 import { serveStdio, StdioServerTransport } from '@modelcontextprotocol/server/stdio';
-import { VERSION } from '../../version.js';
-import type { ApiClient } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { MESSAGE_TOOLS } from './message-tools.js';
-import { RESOURCE_TOOLS } from './resource-tools.js';
-import { DATA_RULE } from './results.js';
-import { waitForMessage } from './wait-tool.js';
-import { WRITE_TOOLS } from './write-tools.js';
+import { VERSION } from '../../version.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { MESSAGE_TOOLS } from './message-tools.ts';
+import { RESOURCE_TOOLS } from './resource-tools.ts';
+import { DATA_RULE } from './results.ts';
+import { waitForMessage } from './wait-tool.ts';
+import { WRITE_TOOLS } from './write-tools.ts';
 
 const READ_TOOLS = [...RESOURCE_TOOLS, ...MESSAGE_TOOLS, waitForMessage];
 

@@ -6,10 +6,10 @@ import type {
 } from '@modelcontextprotocol/server';
 import { toStandardJsonSchema } from '@valibot/to-json-schema';
 import * as v from 'valibot';
-import type { Clock } from '../../../base/clock.js';
-import { ApiRefusal, type ApiClient } from '../client/api-client.js';
-import { CommandFailure } from '../terminal/output.js';
-import { dataResult } from './results.js';
+import type { Clock } from '../../../base/clock.ts';
+import { ApiRefusal, type ApiClient } from '../client/api-client.ts';
+import { CommandFailure } from '../terminal/output.ts';
+import { dataResult } from './results.ts';
 
 export interface ToolContext {
   readonly api: ApiClient;

@@ -1,4 +1,4 @@
-import { withQuery } from '../client/api-client.js';
+import { withQuery } from '../client/api-client.ts';
 
 type Pairs = Readonly<Record<string, string>> | undefined;
 

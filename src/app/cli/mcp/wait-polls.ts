@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { globMatcher } from '../../../base/glob.js';
-import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { inPath } from '../client/api-client.js';
-import { searchQueue } from './queue-search.js';
-import type { ToolContext } from './tool.js';
-import { tracePath } from './trace-path.js';
+import { globMatcher } from '../../../base/glob.ts';
+import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { inPath } from '../client/api-client.ts';
+import { searchQueue } from './queue-search.ts';
+import type { ToolContext } from './tool.ts';
+import { tracePath } from './trace-path.ts';
 
 /** Of the traced messages with matching content, one poll reads the journeys of the newest ones. */
 const JOURNEYS_MAX = 10;

@@ -1,12 +1,12 @@
 import type { CallToolResult } from '@modelcontextprotocol/server';
 import * as v from 'valibot';
-import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.js';
-import { ApiRefusal } from '../client/api-client.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import { optionalText, segment, texts, whole } from './inputs.js';
-import { dataResult } from './results.js';
-import { anyAnswer, READ_ONLY, tool, type ToolContext } from './tool.js';
-import { pollsFor, type Conditions } from './wait-polls.js';
+import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.ts';
+import { ApiRefusal } from '../client/api-client.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { optionalText, segment, texts, whole } from './inputs.ts';
+import { dataResult } from './results.ts';
+import { anyAnswer, READ_ONLY, tool, type ToolContext } from './tool.ts';
+import { pollsFor, type Conditions } from './wait-polls.ts';
 
 /** MCP clients usually give up on a call after 60 seconds. */
 const TIMEOUT_MS_MAX = 50_000;

@@ -1,11 +1,11 @@
 import type { ToolAnnotations } from '@modelcontextprotocol/server';
 import * as v from 'valibot';
-import { inPath } from '../client/api-client.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import { pathOf } from '../resources/resources.js';
-import { filter, flag, kind, optionalText, outgoing, queue, resource, whole } from './inputs.js';
-import { dataResult } from './results.js';
-import { anyAnswer, tool, type Tool } from './tool.js';
+import { inPath } from '../client/api-client.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { pathOf } from '../resources/resources.ts';
+import { filter, flag, kind, optionalText, outgoing, queue, resource, whole } from './inputs.ts';
+import { dataResult } from './results.ts';
+import { anyAnswer, tool, type Tool } from './tool.ts';
 
 const ADDS: ToolAnnotations = {
   readOnlyHint: false,

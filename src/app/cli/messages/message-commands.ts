@@ -1,14 +1,14 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { Progress } from '../terminal/progress.js';
-import { decodedField, readableBody } from '../terminal/readable-body.js';
-import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { countOf, table, type Column } from '../terminal/table.js';
-import { Warnings, warningsField, warnOfNamesakes } from '../broker/warnings.js';
-import { escapeLine } from '../../../base/terminal-text.js';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { decodedField, readableBody } from '../terminal/readable-body.ts';
+import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { countOf, table, type Column } from '../terminal/table.ts';
+import { Warnings, warningsField, warnOfNamesakes } from '../broker/warnings.ts';
+import { escapeLine } from '../../../base/terminal-text.ts';
 
 export const message = v.looseObject(fieldsOf(responses.LogEvent, 'id', 'body', 'bodyEncoding', 'sequence'));
 const queueMessages = v.object({

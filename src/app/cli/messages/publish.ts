@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import { SystemIds } from '../../../base/ids.js';
-import { percentEncode } from '../../../base/percent.js';
-import { inPath, type ApiClient } from '../client/api-client.js';
-import { channelOptionsOf } from '../channel-options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { Progress } from '../terminal/progress.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { readSavedMessage, type SavedMessage } from './saved-message.js';
-import { bodies, type SendOptions } from './send-input.js';
-import { countOf, table } from '../terminal/table.js';
-import { Warnings, warningsField } from '../broker/warnings.js';
+import { SystemIds } from '../../../base/ids.ts';
+import { percentEncode } from '../../../base/percent.ts';
+import { inPath, type ApiClient } from '../client/api-client.ts';
+import { channelOptionsOf } from '../channel-options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { readSavedMessage, type SavedMessage } from './saved-message.ts';
+import { bodies, type SendOptions } from './send-input.ts';
+import { countOf, table } from '../terminal/table.ts';
+import { Warnings, warningsField } from '../broker/warnings.ts';
 
 /** A longer text is sent as base64, because JSON may need six bytes for a character and exceed the size of a request. */
 const TEXT_LENGTH_MAX = 1024 * 1024;

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import type { Timer } from '../../../base/clock.js';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, seconds, whole } from './message-commands.js';
-import { CommandFailure, EXIT, printBody, synced, written, type Terminal } from '../terminal/output.js';
-import { countOf } from '../terminal/table.js';
-import { warnOfNamesakes } from '../broker/warnings.js';
+import type { Timer } from '../../../base/clock.ts';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, seconds, whole } from './message-commands.ts';
+import { CommandFailure, EXIT, printBody, synced, written, type Terminal } from '../terminal/output.ts';
+import { countOf } from '../terminal/table.ts';
+import { warnOfNamesakes } from '../broker/warnings.ts';
 
 /** If the command is killed, the messages that it holds return to their queue after this time. */
 const LEASE_MS = 30_000;

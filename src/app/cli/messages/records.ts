@@ -1,13 +1,13 @@
 // What `peek`, `search` and `tail` do for a topic with partitions.
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import type * as v from 'valibot';
-import { inPath, type ApiClient } from '../client/api-client.js';
-import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
-import { readableBody } from '../terminal/readable-body.js';
-import { responses } from '../client/response-fields.js';
-import { oneLine } from '../../../base/terminal-text.js';
-import { countOf, table } from '../terminal/table.js';
-import { Warnings, type NamedTopic } from '../broker/warnings.js';
+import { inPath, type ApiClient } from '../client/api-client.ts';
+import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.ts';
+import { readableBody } from '../terminal/readable-body.ts';
+import { responses } from '../client/response-fields.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
+import { countOf, table } from '../terminal/table.ts';
+import { Warnings, type NamedTopic } from '../broker/warnings.ts';
 
 const PAGE_RECORDS_MAX = 1000;
 const WAIT_MS = 20_000;

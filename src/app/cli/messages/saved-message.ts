@@ -1,9 +1,9 @@
 import * as v from 'valibot';
-import { tryParseJson } from '../../../base/json.js';
-import { readShape } from '../../../input/schemas/read.js';
-import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
-import type { Outgoing } from './send-input.js';
+import { tryParseJson } from '../../../base/json.ts';
+import { readShape } from '../../../input/schemas/read.ts';
+import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
+import type { Outgoing } from './send-input.ts';
 
 /** These fields describe the message's stay in its old queue, or are derived from its body, so they are not restored. */
 const PLACE_FIELDS = new Set(

@@ -1,16 +1,16 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import { CALL_MESSAGES_MAX, whole } from './message-commands.js';
-import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
-import { Progress } from '../terminal/progress.js';
-import { readableBody } from '../terminal/readable-body.js';
-import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { pairs, readBody } from './send-input.js';
-import { oneLine } from '../../../base/terminal-text.js';
-import { countOf, table } from '../terminal/table.js';
-import { Warnings, warnOfNamesakes } from '../broker/warnings.js';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { CALL_MESSAGES_MAX, whole } from './message-commands.ts';
+import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { readableBody } from '../terminal/readable-body.ts';
+import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions } from './records.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { pairs, readBody } from './send-input.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
+import { countOf, table } from '../terminal/table.ts';
+import { Warnings, warnOfNamesakes } from '../broker/warnings.ts';
 
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */
 const ROWS_DEFAULT = 100;

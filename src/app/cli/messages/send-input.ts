@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { InvalidArgumentError } from 'commander';
-import { reasonOf } from '../../../base/file-error.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { linesOf } from '../terminal/input-lines.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { Warnings } from '../broker/warnings.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { linesOf } from '../terminal/input-lines.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { Warnings } from '../broker/warnings.ts';
 
 export interface SendOptions {
   readonly to: 'queue' | 'log' | 'events' | 'exchange';

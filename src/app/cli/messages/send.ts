@@ -1,15 +1,15 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import { seconds } from './message-commands.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { Progress } from '../terminal/progress.js';
-import { needsProtocol, publish } from './publish.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { bodies, pairs, type Outgoing, type SendOptions } from './send-input.js';
-import { versionNumber } from '../resources/schemas.js';
-import { countOf } from '../terminal/table.js';
-import { Warnings, warningsField } from '../broker/warnings.js';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { seconds } from './message-commands.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { needsProtocol, publish } from './publish.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { bodies, pairs, type Outgoing, type SendOptions } from './send-input.ts';
+import { versionNumber } from '../resources/schemas.ts';
+import { countOf } from '../terminal/table.ts';
+import { Warnings, warningsField } from '../broker/warnings.ts';
 
 const stored = v.object({ ...fieldsOf(responses.SendResults, 'results', 'topic'), ...warningsField });
 const published = v.object(fieldsOf(responses.LivePublishResult, 'subscribers'));

@@ -1,14 +1,14 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, ApiRefusal, inPath } from '../client/api-client.js';
-import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.js';
-import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.js';
-import { decodedField, readableBody } from '../terminal/readable-body.js';
-import { addRecordOptions, rejectRecordOptions, tailRecords, type RecordOptions } from './records.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { describeChannel, warnOfNamesakes } from '../broker/warnings.js';
-import { tryParseJson } from '../../../base/json.js';
-import { oneLine } from '../../../base/terminal-text.js';
+import { addApi, ApiClient, ApiRefusal, inPath } from '../client/api-client.ts';
+import { CALL_MESSAGES_MAX, CALL_WAIT_MS, message, whole } from './message-commands.ts';
+import { CommandFailure, EXIT, written, type Terminal } from '../terminal/output.ts';
+import { decodedField, readableBody } from '../terminal/readable-body.ts';
+import { addRecordOptions, rejectRecordOptions, tailRecords, type RecordOptions } from './records.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { describeChannel, warnOfNamesakes } from '../broker/warnings.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
 
 /** Why the broker ended a stream. */
 const ending = v.object(fieldsOf(responses.Error, 'error', 'message'));

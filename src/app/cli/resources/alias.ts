@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { table } from '../terminal/table.js';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { table } from '../terminal/table.ts';
 
 const alias = v.object(fieldsOf(responses.Alias, 'alias', 'channel'));
 

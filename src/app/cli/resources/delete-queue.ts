@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient, ApiRefusal, inPath } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { countOf } from '../terminal/table.js';
+import { addApi, ApiClient, ApiRefusal, inPath } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { countOf } from '../terminal/table.ts';
 
 const deleted = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
 

@@ -1,10 +1,10 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient } from '../client/api-client.js';
-import { deleteQueueCommand } from './delete-queue.js';
-import type { Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { size, table, type Column } from '../terminal/table.js';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import { deleteQueueCommand } from './delete-queue.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { size, table, type Column } from '../terminal/table.ts';
 
 const queue = v.looseObject({
   ...fieldsOf(responses.QueueStats, 'channel', 'ready', 'delayed', 'inFlight', 'bytes'),

@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import type * as v from 'valibot';
-import { escapeLine } from '../../../base/terminal-text.js';
-import { ProblemList } from '../../../ops/api/responses/resources.js';
-import { addApi, ApiClient, withQuery } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { escapeLine } from '../../../base/terminal-text.ts';
+import { ProblemList } from '../../../ops/api/responses/resources.ts';
+import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 
 const INCOMPLETE =
   'A node has not answered, or runs an earlier release, so there may be problems that are not shown.';

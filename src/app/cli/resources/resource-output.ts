@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { escapeLine, oneLine } from '../../../base/terminal-text.js';
-import { isTable } from '../../../input/schemas/read.js';
-import type { Terminal } from '../terminal/output.js';
-import { size, table, type Column } from '../terminal/table.js';
-import { receiverLine } from '../traces/receiver-text.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
+import { escapeLine, oneLine } from '../../../base/terminal-text.ts';
+import { isTable } from '../../../input/schemas/read.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { size, table, type Column } from '../terminal/table.ts';
+import { receiverLine } from '../traces/receiver-text.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
 
 const statsShape = v.record(v.string(), v.number());
 const names = { kind: v.string(), id: v.string(), type: v.string(), name: v.string() };

@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { SORT_KEYS } from '../../../ops/resources/types.js';
-import { addApi, ApiClient, ApiRefusal, inPath, withQuery } from '../client/api-client.js';
-import { PRECONDITION_FAILED } from './delete-queue.js';
+import { SORT_KEYS } from '../../../ops/resources/types.ts';
+import { addApi, ApiClient, ApiRefusal, inPath, withQuery } from '../client/api-client.ts';
+import { PRECONDITION_FAILED } from './delete-queue.ts';
 import {
   kindsAnswer,
   printDetail,
@@ -13,16 +13,16 @@ import {
   detail,
   historyAnswer,
   listAnswer,
-} from './resource-output.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { timeOption, wholeFromZero } from '../messages/records.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { countOf } from '../terminal/table.js';
-import { keepingNumbers, keepNumberText } from '../../../base/exact-json.js';
-import { tryParseJson } from '../../../base/json.js';
-import { FileError, readTextFile } from '../../../input/files/read-file.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { repeated } from '../broker/import-options.js';
+} from './resource-output.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { timeOption, wholeFromZero } from '../messages/records.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { countOf } from '../terminal/table.ts';
+import { keepingNumbers, keepNumberText } from '../../../base/exact-json.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { FileError, readTextFile } from '../../../input/files/read-file.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { repeated } from '../broker/import-options.ts';
 
 /** Most resources that are compared with a name that is given in place of an id. */
 const CANDIDATES_MAX = 1000;

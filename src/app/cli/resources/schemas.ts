@@ -1,10 +1,10 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import type * as v from 'valibot';
-import { tryParseJson } from '../../../base/json.js';
-import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.js';
-import { responses } from '../client/response-fields.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { table } from '../terminal/table.js';
+import { tryParseJson } from '../../../base/json.ts';
+import { addApi, ApiClient, inPath, withQuery } from '../client/api-client.ts';
+import { responses } from '../client/response-fields.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { table } from '../terminal/table.ts';
 
 const PAGE_SUBJECTS = 1000;
 /** The subjects of an external registry whose latest version is fetched, each with requests of its own. */

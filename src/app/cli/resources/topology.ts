@@ -1,9 +1,9 @@
 import type { Command } from 'commander';
 import * as v from 'valibot';
-import { escapeLine } from '../../../base/terminal-text.js';
-import { addApi, ApiClient, withQuery } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { problems } from './resource-output.js';
+import { escapeLine } from '../../../base/terminal-text.ts';
+import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { problems } from './resource-output.ts';
 
 const node = v.looseObject({
   id: v.string(),

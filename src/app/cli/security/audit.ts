@@ -1,9 +1,9 @@
 import { Option, type Command } from 'commander';
-import { AUDIT_TYPES } from '../../../ops/security/audit.js';
-import { addApi, ApiClient, withQuery } from '../client/api-client.js';
-import type { Terminal } from '../terminal/output.js';
-import { responses } from '../client/response-fields.js';
-import { table } from '../terminal/table.js';
+import { AUDIT_TYPES } from '../../../ops/security/audit.ts';
+import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/output.ts';
+import { responses } from '../client/response-fields.ts';
+import { table } from '../terminal/table.ts';
 
 export function auditCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('audit'), terminal)

@@ -1,8 +1,8 @@
 import { generateKeyPair, randomBytes, sign, X509Certificate, type KeyObject } from 'node:crypto';
 import { isIP, isIPv4, isIPv6 } from 'node:net';
 import { promisify } from 'node:util';
-import { encodeCertificate, toPem, type CertificateFields } from '../../../base/certificate.js';
-import { nothingWritten } from './new-files.js';
+import { encodeCertificate, toPem, type CertificateFields } from '../../../base/certificate.ts';
+import { nothingWritten } from './new-files.ts';
 
 const DAY_MS = 86_400_000;
 /** Apple's systems refuse a server certificate that is valid for more than 825 days. */

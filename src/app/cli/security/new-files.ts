@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import { reasonOf } from '../../../base/file-error.js';
-import { makeDirectory, removeCreated, writeNewFile } from '../../../base/files/durable.js';
-import { CommandFailure, EXIT } from '../terminal/output.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import { makeDirectory, removeCreated, writeNewFile } from '../../../base/files/durable.ts';
+import { CommandFailure, EXIT } from '../terminal/output.ts';
 
 export const PRIVATE = 0o600;
 export const PUBLIC = 0o644;

@@ -2,22 +2,22 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { reasonOf } from '../../../base/file-error.js';
-import { replaceFile } from '../../../base/files/durable.js';
-import { FileError, readPemFile, readTextFile } from '../../../input/files/read-file.js';
-import { parseCertificates } from '../../../ops/security/certificate-expiry.js';
-import { certifiedHosts } from '../../../transport/net/certificate-hosts.js';
-import { formatSecrets, readSecrets, SECRETS_FILE } from '../cluster-init/secrets.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import { replaceFile } from '../../../base/files/durable.ts';
+import { FileError, readPemFile, readTextFile } from '../../../input/files/read-file.ts';
+import { parseCertificates } from '../../../ops/security/certificate-expiry.ts';
+import { certifiedHosts } from '../../../transport/net/certificate-hosts.ts';
+import { formatSecrets, readSecrets, SECRETS_FILE } from '../cluster-init/secrets.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 import {
   certifyServer,
   createAuthority,
   formatDay,
   isOwnAuthority,
   type CertifiedKey,
-} from './certificates.js';
-import { nothingWritten, PRIVATE, PUBLIC, type NewFile } from './new-files.js';
-import { LOCAL_NAMES, quoteForShell } from './secured-setup.js';
+} from './certificates.ts';
+import { nothingWritten, PRIVATE, PUBLIC, type NewFile } from './new-files.ts';
+import { LOCAL_NAMES, quoteForShell } from './secured-setup.ts';
 
 interface Setup {
   readonly isCluster: boolean;

@@ -1,17 +1,17 @@
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { InvalidArgumentError, Option, type Command } from 'commander';
-import type { Terminal } from '../terminal/output.js';
-import { createAuthority, formatDay, isCertificateHost, issueCertificate } from './certificates.js';
-import { PRIVATE, writeAllOrNone } from './new-files.js';
-import { addAuthority, renewCertificates } from './renew.js';
+import type { Terminal } from '../terminal/output.ts';
+import { createAuthority, formatDay, isCertificateHost, issueCertificate } from './certificates.ts';
+import { PRIVATE, writeAllOrNone } from './new-files.ts';
+import { addAuthority, renewCertificates } from './renew.ts';
 import {
   ADMINISTRATOR,
   brokerFiles,
   createAdministrator,
   LOCAL_NAMES,
   quoteForShell,
-} from './secured-setup.js';
+} from './secured-setup.ts';
 
 const HOSTS_MAX = 100;
 

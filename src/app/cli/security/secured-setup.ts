@@ -1,12 +1,12 @@
 // What `polymq secure` and `polymq cluster init` both write.
 import { join } from 'node:path';
 import { Document } from 'yaml';
-import { issueSecret } from '../../../ops/security/users/verifier.js';
-import { bracketed } from '../../../transport/net/certificate-hosts.js';
-import { DESCRIPTORS } from '../../serving/connectors.js';
-import { CONNECTOR_SWITCHES } from '../../settings.js';
-import type { ServerFiles } from './certificates.js';
-import { PRIVATE, PUBLIC, type NewFile } from './new-files.js';
+import { issueSecret } from '../../../ops/security/users/verifier.ts';
+import { bracketed } from '../../../transport/net/certificate-hosts.ts';
+import { DESCRIPTORS } from '../../serving/connectors.ts';
+import { CONNECTOR_SWITCHES } from '../../settings.ts';
+import type { ServerFiles } from './certificates.ts';
+import { PRIVATE, PUBLIC, type NewFile } from './new-files.ts';
 
 export const ADMINISTRATOR = 'admin';
 /** Every certificate has these names, so that commands on the broker's own machine can reach it. */

@@ -1,14 +1,14 @@
 import { InvalidArgumentError, Option, type Command } from 'commander';
 import * as v from 'valibot';
-import { ACCESSES } from '../../../core/access/resource.js';
-import type { Json } from '../../../ops/api/responses/json.js';
-import { secretProblem, userName, type Rights } from '../../../ops/config/users.js';
-import { issueSecret, type IssuedSecret } from '../../../ops/security/users/verifier.js';
-import { addApi, ApiClient, inPath } from '../client/api-client.js';
-import { repeated } from '../broker/import-options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { responses } from '../client/response-fields.js';
-import { table } from '../terminal/table.js';
+import { ACCESSES } from '../../../core/access/resource.ts';
+import type { Json } from '../../../ops/api/responses/json.ts';
+import { secretProblem, userName, type Rights } from '../../../ops/config/users.ts';
+import { issueSecret, type IssuedSecret } from '../../../ops/security/users/verifier.ts';
+import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { repeated } from '../broker/import-options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { responses } from '../client/response-fields.ts';
+import { table } from '../terminal/table.ts';
 
 const UNIT_SECONDS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600, d: 86_400 };
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander';
-import { SystemIds } from '../../../base/ids.js';
-import { addSettings, configOf } from '../options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { errorLog, orFailure } from './store-output.js';
+import { SystemIds } from '../../../base/ids.ts';
+import { addSettings, configOf } from '../options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { errorLog, orFailure } from './store-output.ts';
 
 /** `polymq cluster accept-loss`. It connects to NATS with a node's settings, because no node may be able to serve. */
 export function acceptLossCommand(program: Command, terminal: Terminal): void {
@@ -21,7 +21,7 @@ export function acceptLossCommand(program: Command, terminal: Terminal): void {
       throw new CommandFailure(EXIT.usage, [
         "This command needs a node's settings. Give it --config FILE, or set STORE_ENGINE=nats and NATS_URL",
       ]);
-    const { acceptLoss } = await import('../../cluster/inventory/accept-loss.js');
+    const { acceptLoss } = await import('../../cluster/inventory/accept-loss.ts');
     const parts = { config, clock: terminal.clock, ids: new SystemIds(), log: errorLog(terminal) };
     await orFailure(() => acceptLoss(parts, partitions.map(Number), (line) => terminal.out(`${line}\n`)));
   });

@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import type { Command } from 'commander';
-import { DamagedBytes } from '../../../core/ports/journal.js';
-import type { PortableStats } from '../../../core/recovery/portable.js';
-import { writeStoreFile } from '../../store/store-file.js';
-import { addApi, ApiClient } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { Progress } from '../terminal/progress.js';
-import { withBackup } from './open-backup.js';
-import { errorLog, orFailure, statsLine } from './store-output.js';
+import { DamagedBytes } from '../../../core/ports/journal.ts';
+import type { PortableStats } from '../../../core/recovery/portable.ts';
+import { writeStoreFile } from '../../store/store-file.ts';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { Progress } from '../terminal/progress.ts';
+import { withBackup } from './open-backup.ts';
+import { errorLog, orFailure, statsLine } from './store-output.ts';
 
 const MIB = 1024 * 1024;
 
@@ -25,7 +25,7 @@ export function backupCommand(program: Command, terminal: Terminal): void {
 }
 
 async function backUp(api: ApiClient, terminal: Terminal, file: string): Promise<PortableStats> {
-  const { exportSnapshots } = await import('../../backup/export-snapshots.js');
+  const { exportSnapshots } = await import('../../backup/export-snapshots.ts');
   const interrupted = terminal.interruption?.();
   const progress = new Progress(terminal, 'MiB backed up');
   return withBackup(api, async (backup, fetchFrom) => {

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { BACKUP_IDLE_MS } from '../../../ops/api/requests/limits.js';
-import type { SnapshotExport } from '../../backup/export-snapshots.js';
-import type { ApiClient } from '../client/api-client.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
+import { BACKUP_IDLE_MS } from '../../../ops/api/requests/limits.ts';
+import type { SnapshotExport } from '../../backup/export-snapshots.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
 
 const openBackup = v.object(fieldsOf(responses.Backup, 'id', 'isCluster', 'partitions'));
 const snapshotBytes = v.object(fieldsOf(responses.BackupBytes, 'bytes', 'damaged'));

@@ -1,9 +1,9 @@
-import { pathOf, reasonOf } from '../../../base/file-error.js';
-import { silentLog, type Log } from '../../../base/log.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { PortableStats } from '../../../core/recovery/portable.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { size } from '../terminal/table.js';
+import { pathOf, reasonOf } from '../../../base/file-error.ts';
+import { silentLog, type Log } from '../../../base/log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { PortableStats } from '../../../core/recovery/portable.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { size } from '../terminal/table.ts';
 
 /** The last line of an export, an import or a backup. */
 export function statsLine(done: string, { messages, events, bodies, bytes }: PortableStats): string {

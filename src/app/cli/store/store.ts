@@ -1,14 +1,14 @@
 import type { Command } from 'commander';
-import { SystemIds } from '../../../base/ids.js';
-import type { PortableStats } from '../../../core/recovery/portable.js';
-import { beginsImport, unfinishedImport } from '../../../core/recovery/unfinished-import.js';
-import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../../journal/disk/index.js';
-import { processUsingStore } from '../../../journal/disk/lock/lock.js';
-import { requireStoreFile } from '../../store/store-file.js';
-import { exportStore, importStore, type StoppedStoreParts } from '../../store/stopped-store.js';
-import { addSettings, configOf } from '../options.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { errorLog, orFailure, statsLine } from './store-output.js';
+import { SystemIds } from '../../../base/ids.ts';
+import type { PortableStats } from '../../../core/recovery/portable.ts';
+import { beginsImport, unfinishedImport } from '../../../core/recovery/unfinished-import.ts';
+import { repairStore, verifyStore, type RepairStep, type StoreReport } from '../../../journal/disk/index.ts';
+import { processUsingStore } from '../../../journal/disk/lock/lock.ts';
+import { requireStoreFile } from '../../store/store-file.ts';
+import { exportStore, importStore, type StoppedStoreParts } from '../../store/stopped-store.ts';
+import { addSettings, configOf } from '../options.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { errorLog, orFailure, statsLine } from './store-output.ts';
 
 /** `polymq store verify|repair <directory>` and `polymq store export|import <file>`. All want the broker to be stopped. */
 export function storeCommand(program: Command, terminal: Terminal): void {

@@ -1,9 +1,9 @@
 import { Readable } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { urlOf, useServer } from '../../../../test/support/broker/server.js';
-import { SystemClock } from '../../../base/clock.js';
-import { channelName } from '../../../core/channel-name.js';
-import { runProgram } from '../program.js';
+import { urlOf, useServer } from '../../../../test/support/broker/server.ts';
+import { SystemClock } from '../../../base/clock.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { runProgram } from '../program.ts';
 
 const server = useServer({ connectors: [] });
 const TEXT = 'a\u001b]0;title\u0007\u009b2J\u202e\rb';

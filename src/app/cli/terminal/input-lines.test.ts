@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { linesOf } from './input-lines.js';
+import { linesOf } from './input-lines.ts';
 
 const TEXT = 'café\r\n\r\n5 €\r\nlast';
 const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { decodeText } from '../../../input/files/encoding.js';
+import { decodeText } from '../../../input/files/encoding.ts';
 
 const NEWLINE = 0x0a;
 

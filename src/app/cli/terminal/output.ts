@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/clock.js';
-import { reasonOf } from '../../../base/file-error.js';
-import { escapeLines } from '../../../base/terminal-text.js';
+import type { Clock } from '../../../base/clock.ts';
+import { reasonOf } from '../../../base/file-error.ts';
+import { escapeLines } from '../../../base/terminal-text.ts';
 
 /** The errors of writing to a pipe or a socket that its reader has closed. Windows reports `EOF`. */
 const READER_GONE = ['EPIPE', 'ECONNRESET', 'EOF'];

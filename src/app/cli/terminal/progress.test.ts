@@ -3,9 +3,9 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { CALL_MESSAGES_MAX } from '../messages/message-commands.js';
-import { runProgram } from '../program.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { CALL_MESSAGES_MAX } from '../messages/message-commands.ts';
+import { runProgram } from '../program.ts';
 
 const clock = new ManualClock();
 const QUEUE = { channel: 'from', ready: 2 * CALL_MESSAGES_MAX + 5, delayed: 0, inFlight: 0 };

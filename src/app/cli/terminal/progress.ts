@@ -1,4 +1,4 @@
-import type { Terminal } from './output.js';
+import type { Terminal } from './output.ts';
 
 /** How often a line of progress is renewed. */
 const EVERY_MS = 200;

@@ -1,6 +1,6 @@
-import { fieldsOf, responses } from '../client/response-fields.js';
-import type { Json } from '../../../ops/api/responses/json.js';
-import { oneLine } from '../../../base/terminal-text.js';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import type { Json } from '../../../ops/api/responses/json.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
 
 export const decodedField = fieldsOf(responses.Message, 'decoded');
 

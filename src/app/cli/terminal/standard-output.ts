@@ -1,5 +1,5 @@
 import { fstatSync, writeSync, type Stats } from 'node:fs';
-import { syncInheritedFile } from '../../../base/files/durable.js';
+import { syncInheritedFile } from '../../../base/files/durable.ts';
 
 const STDOUT = 1;
 

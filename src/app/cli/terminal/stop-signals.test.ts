@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { stopOnSignal } from './stop-signals.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { stopOnSignal } from './stop-signals.ts';
 
 function world(platform: NodeJS.Platform = 'linux', environment: Record<string, string> = {}) {
   const clock = new ManualClock();

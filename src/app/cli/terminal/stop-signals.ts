@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { EXIT, type Terminal } from './output.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { EXIT, type Terminal } from './output.ts';
 
 /**
  * A signal that follows within this is the first one again: npm and process managers pass on to the broker what its whole

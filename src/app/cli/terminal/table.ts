@@ -1,4 +1,4 @@
-import { escapeLine } from '../../../base/terminal-text.js';
+import { escapeLine } from '../../../base/terminal-text.ts';
 
 /** One column: its heading and what stands in it. Numbers stand to the right. */
 export interface Column<Row> {

@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import type { responses } from '../client/response-fields.js';
+import type { responses } from '../client/response-fields.ts';
 
 type Receiver = v.InferOutput<typeof responses.Receiver>;
 

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { ApiRefusal, type ApiClient } from '../client/api-client.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { oneLine } from '../../../base/terminal-text.js';
-import { countOf, table } from '../terminal/table.js';
-import { journeyTree, withWaiting } from '../../../ops/trace/journey-text.js';
+import { ApiRefusal, type ApiClient } from '../client/api-client.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { oneLine } from '../../../base/terminal-text.ts';
+import { countOf, table } from '../terminal/table.ts';
+import { journeyTree, withWaiting } from '../../../ops/trace/journey-text.ts';
 
 const PREVIEW_LENGTH = 60;
 

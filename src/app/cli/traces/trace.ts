@@ -1,11 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { InvalidArgumentError, type Command } from 'commander';
 import * as v from 'valibot';
-import { addApi, ApiClient } from '../client/api-client.js';
-import { whole } from '../messages/message-commands.js';
-import { CommandFailure, EXIT, type Terminal } from '../terminal/output.js';
-import { fieldsOf, responses } from '../client/response-fields.js';
-import { pairs } from '../messages/send-input.js';
+import { addApi, ApiClient } from '../client/api-client.ts';
+import { whole } from '../messages/message-commands.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { fieldsOf, responses } from '../client/response-fields.ts';
+import { pairs } from '../messages/send-input.ts';
 import {
   isSearch,
   jsonLine,
@@ -15,8 +15,8 @@ import {
   warnings,
   type SearchOptions,
   type TraceEvent,
-} from './trace-search.js';
-import { eventLine } from '../../../ops/trace/journey-text.js';
+} from './trace-search.ts';
+import { eventLine } from '../../../ops/trace/journey-text.ts';
 
 const ruleAnswer = v.object({
   ...fieldsOf(responses.TraceSettings, 'enable', 'channels', 'sampleRate', 'content'),

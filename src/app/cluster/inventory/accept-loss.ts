@@ -1,15 +1,15 @@
-import { pause } from '../../../cluster/held-calls.js';
-import { UNKNOWN_CHANNELS } from '../../../cluster/partitions/unknown-channels.js';
-import { problemsOf } from '../../../cluster/problems.js';
-import { BrokerError } from '../../../core/errors.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { salvage } from '../../../journal/jetstream/contents.js';
-import type { StoppedStoreParts } from '../../store/stopped-store.js';
-import type { Cluster } from '../join.js';
-import { joinAsTool } from '../join-as-tool.js';
-import { bucketName } from '../streams.js';
-import type { Finding } from './findings.js';
-import { upTo } from './inventory.js';
+import { pause } from '../../../cluster/held-calls.ts';
+import { UNKNOWN_CHANNELS } from '../../../cluster/partitions/unknown-channels.ts';
+import { problemsOf } from '../../../cluster/problems.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
+import { salvage } from '../../../journal/jetstream/contents.ts';
+import type { StoppedStoreParts } from '../../store/stopped-store.ts';
+import type { Cluster } from '../join.ts';
+import { joinAsTool } from '../join-as-tool.ts';
+import { bucketName } from '../streams.ts';
+import type { Finding } from './findings.ts';
+import { upTo } from './inventory.ts';
 
 /** The time for the running nodes' heartbeats to arrive. */
 const HEARTBEATS_MS = 500;

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import type { Problem } from '../../../cluster/problems.js';
-import type { JournalContents } from '../../../journal/jetstream/contents.js';
-import type { JournalNames } from '../../../journal/jetstream/names.js';
-import type { PartitionRecord } from './records.js';
+import type { Problem } from '../../../cluster/problems.ts';
+import type { JournalContents } from '../../../journal/jetstream/contents.ts';
+import type { JournalNames } from '../../../journal/jetstream/names.ts';
+import type { PartitionRecord } from './records.ts';
 
 /** Why a partition's streams must not be served. */
 export interface Finding {

@@ -1,16 +1,16 @@
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { within } from '../../../base/within.js';
-import { pause } from '../../../cluster/held-calls.js';
-import type { JournalRequest } from '../../../cluster/partitions/replica.js';
-import type { NodeProblems } from '../../../cluster/problems.js';
-import { BrokerError } from '../../../core/errors.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import type { JetStreamJournalOptions } from '../../../journal/jetstream/index.js';
-import type { Streams } from '../streams.js';
-import { problemOf } from './findings.js';
-import type { Inspection, Intact, Inventory } from './inventory.js';
-import { WatchedStreams } from './watched-streams.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { within } from '../../../base/within.ts';
+import { pause } from '../../../cluster/held-calls.ts';
+import type { JournalRequest } from '../../../cluster/partitions/replica.ts';
+import type { NodeProblems } from '../../../cluster/problems.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
+import type { JetStreamJournalOptions } from '../../../journal/jetstream/index.ts';
+import type { Streams } from '../streams.ts';
+import { problemOf } from './findings.ts';
+import type { Inspection, Intact, Inventory } from './inventory.ts';
+import { WatchedStreams } from './watched-streams.ts';
 
 /** How often a leader records its progress. After a crash, a loss of the writes since then cannot be noticed. */
 const RECORD_MS = 5_000;

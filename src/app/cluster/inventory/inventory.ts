@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/clock.js';
-import { pause } from '../../../cluster/held-calls.js';
-import { BrokerError } from '../../../core/errors.js';
-import { readContents, type Asked, type JournalContents } from '../../../journal/jetstream/contents.js';
-import type { JournalIdentity } from '../../../journal/jetstream/identity.js';
-import { isStreamMissing, journalNames, partitionCount } from '../../../journal/jetstream/index.js';
-import type { ClusterStreams, Streams } from '../streams.js';
-import { compare, newClusterId, type Finding } from './findings.js';
-import type { ClusterRecord, PartitionRecord, Progress, Records } from './records.js';
+import type { Clock } from '../../../base/clock.ts';
+import { pause } from '../../../cluster/held-calls.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { readContents, type Asked, type JournalContents } from '../../../journal/jetstream/contents.ts';
+import type { JournalIdentity } from '../../../journal/jetstream/identity.ts';
+import { isStreamMissing, journalNames, partitionCount } from '../../../journal/jetstream/index.ts';
+import type { ClusterStreams, Streams } from '../streams.ts';
+import { compare, newClusterId, type Finding } from './findings.ts';
+import type { ClusterRecord, PartitionRecord, Progress, Records } from './records.ts';
 
 /** A finding counts only if it repeats, because a NATS server that has just become a leader may be behind for a moment. */
 const CONFIRMATIONS = 2;

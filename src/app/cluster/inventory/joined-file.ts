@@ -1,9 +1,9 @@
 // NATS cannot tell a new cluster from one that has lost every stream. A node can, if its host keeps a file that says it has joined.
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { writeNewFile } from '../../../base/files/durable.js';
-import { BrokerError, describeError } from '../../../core/errors.js';
-import type { Config } from '../../settings.js';
+import { writeNewFile } from '../../../base/files/durable.ts';
+import { BrokerError, describeError } from '../../../core/errors.ts';
+import type { Config } from '../../settings.ts';
 
 /** A node keeps the file only if `STORE_PATH` has a folder of this name, as a host from `polymq cluster init` does. */
 export const JOINED_FOLDER = 'joined';

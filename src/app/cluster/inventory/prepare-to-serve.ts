@@ -1,7 +1,7 @@
-import { DataMissing } from '../../../cluster/join.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { problemOf } from './findings.js';
-import type { Inventory } from './inventory.js';
+import { DataMissing } from '../../../cluster/join.ts';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
+import { problemOf } from './findings.ts';
+import type { Inventory } from './inventory.ts';
 
 interface Start {
   readonly partitions: number;

@@ -2,17 +2,17 @@
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Kvm, type KV } from '@nats-io/kv';
 import type { NatsConnection } from '@nats-io/transport-node';
-import type { Member } from '../../../cluster/contract.js';
+import type { Member } from '../../../cluster/contract.ts';
 import {
   heartbeatOf,
   isConflict,
   leadershipKey,
   memberKey,
   type LeadershipRecord,
-} from '../../../cluster/nats/bucket.js';
-import { leadershipNameOf } from '../../../cluster/partitions/leadership-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { isStreamMissing } from '../../../journal/jetstream/index.js';
+} from '../../../cluster/nats/bucket.ts';
+import { leadershipNameOf } from '../../../cluster/partitions/leadership-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { isStreamMissing } from '../../../journal/jetstream/index.ts';
 
 /** Attempts of a compare-and-set that other nodes keep winning. */
 const TRIES = 10;

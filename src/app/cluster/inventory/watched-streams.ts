@@ -1,7 +1,7 @@
-import { PublishError, decorated, type FencedStream } from '../../../journal/jetstream/stream.js';
-import type { Streams } from '../streams.js';
-import type { Intact, Inventory } from './inventory.js';
-import type { Progress } from './records.js';
+import { PublishError, decorated, type FencedStream } from '../../../journal/jetstream/stream.ts';
+import type { Streams } from '../streams.ts';
+import type { Intact, Inventory } from './inventory.ts';
+import type { Progress } from './records.ts';
 
 /** The streams of an open journal. They note how far NATS has acknowledged them, for the inventory. */
 export class WatchedStreams {

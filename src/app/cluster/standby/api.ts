@@ -8,17 +8,17 @@ import {
 import type { Socket } from 'node:net';
 import { pipeline, type Duplex } from 'node:stream';
 import type { FastifyInstance, FastifyReply } from 'fastify';
-import { createFastify } from '../../../transport/api/fastify.js';
-import { ApiListener, lazyApp } from '../../../transport/api/listener.js';
-import { isUpgrade } from '../../../transport/api/upgrades.js';
-import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
-import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
-import { ATTACH_PATH, kindOfGet } from '../../../ops/api/security/browser-guard.js';
-import type { Metrics } from '../../../ops/metrics.js';
-import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.js';
-import { STANDBY_LIMITS, type StandbyOptions } from './options.js';
-import { NO_LEADER } from './refusals.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { createFastify } from '../../../transport/api/fastify.ts';
+import { ApiListener, lazyApp } from '../../../transport/api/listener.ts';
+import { isUpgrade } from '../../../transport/api/upgrades.ts';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.ts';
+import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.ts';
+import { ATTACH_PATH, kindOfGet } from '../../../ops/api/security/browser-guard.ts';
+import type { Metrics } from '../../../ops/metrics.ts';
+import { createStandbyMetrics, type StandbyMetricsSources } from '../../../ops/standby-metrics.ts';
+import { STANDBY_LIMITS, type StandbyOptions } from './options.ts';
+import { NO_LEADER } from './refusals.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** Headers that apply to one connection only (RFC 9110, section 7.6.1). */
 const HOP_BY_HOP = [

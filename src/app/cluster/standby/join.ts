@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../../base/clock.js';
-import type { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { ForwardedSocket } from '../../../transport/net/forwarded-socket.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** How long the leader may take to process the last bytes of a client that has disconnected. */
 const LINGER_MS = 5_000;

@@ -2,17 +2,17 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { deferred } from '../../../base/deferred.js';
-import { silentLog } from '../../../base/log.js';
-import { ForwardedConnections } from '../../../cluster/connections.js';
-import type { Coordinator } from '../../../cluster/contract.js';
-import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
-import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
-import { MemoryBus } from '../../../../test/support/cluster/memory-bus.js';
-import { configFrom } from '../../read-config.js';
-import { StandbyListeners } from './listeners.js';
-import { STANDBY_LIMITS, type Admit } from './options.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { deferred } from '../../../base/deferred.ts';
+import { silentLog } from '../../../base/log.ts';
+import { ForwardedConnections } from '../../../cluster/connections.ts';
+import type { Coordinator } from '../../../cluster/contract.ts';
+import type { FollowerPhase } from '../../../cluster/partitions/controller-election.ts';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.ts';
+import { MemoryBus } from '../../../../test/support/cluster/memory-bus.ts';
+import { configFrom } from '../../read-config.ts';
+import { StandbyListeners } from './listeners.ts';
+import { STANDBY_LIMITS, type Admit } from './options.ts';
 
 /** A standby, and a second node that may be the leader. */
 class Standby {

@@ -1,20 +1,20 @@
 import type { Socket } from 'node:net';
-import type { ConnectionHead } from '../../../cluster/connections.js';
-import type { Address } from '../../../connectors/kit/connector.js';
-import { ForwardedSocket } from '../../../transport/net/forwarded-socket.js';
-import { listenOrYield } from '../../../transport/net/listener-plan.js';
-import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
-import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.js';
-import { BrokerError } from '../../../core/errors.js';
-import { started } from '../../instance.js';
-import { plannedListeners, type PlannedListener } from '../../serving/listeners.js';
-import { StandbyApi } from './api.js';
-import { dialledName } from '../../../transport/net/certificate-hosts.js';
-import { join } from './join.js';
-import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.js';
-import { Refusals } from './refusals.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { ConnectionHead } from '../../../cluster/connections.ts';
+import type { Address } from '../../../connectors/kit/connector.ts';
+import { ForwardedSocket } from '../../../transport/net/forwarded-socket.ts';
+import { listenOrYield } from '../../../transport/net/listener-plan.ts';
+import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import { isSecure, peerNameOf } from '../../../transport/net/tls-gate.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { started } from '../../instance.ts';
+import { plannedListeners, type PlannedListener } from '../../serving/listeners.ts';
+import { StandbyApi } from './api.ts';
+import { dialledName } from '../../../transport/net/certificate-hosts.ts';
+import { join } from './join.ts';
+import { STANDBY_LIMITS, type Admit, type StandbyOptions } from './options.ts';
+import { Refusals } from './refusals.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /**
  * The ports of a standby. It terminates TLS and forwards every connection to the leader. While there is no leader, a connection waits

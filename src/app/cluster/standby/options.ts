@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import type { ForwardedConnections } from '../../../cluster/connections.js';
-import type { FollowerPhase } from '../../../cluster/partitions/controller-election.js';
-import type { TlsSource } from '../../../transport/net/tls-gate.js';
-import type { ClusterSource } from '../../../ops/cluster-status.js';
-import type { CertificateExpiry } from '../../../ops/security/certificate-expiry.js';
-import type { Config } from '../../settings.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import type { ForwardedConnections } from '../../../cluster/connections.ts';
+import type { FollowerPhase } from '../../../cluster/partitions/controller-election.ts';
+import type { TlsSource } from '../../../transport/net/tls-gate.ts';
+import type { ClusterSource } from '../../../ops/cluster-status.ts';
+import type { CertificateExpiry } from '../../../ops/security/certificate-expiry.ts';
+import type { Config } from '../../settings.ts';
 
 export const STANDBY_LIMITS = {
   /** Open connections of one listener; the leader's connectors have their own limits. */

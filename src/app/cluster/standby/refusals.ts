@@ -1,15 +1,15 @@
 import { createServer, type Server } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import type { TryAgain } from '../../../connectors/kit/descriptor.js';
-import { statusOnly } from '../../../transport/grpc/header-blocks.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { Http2Connection } from '../../../transport/http2/connection.js';
-import { HTTP2_LIMITS } from '../../../transport/http2/limits.js';
-import { PrefaceReader } from '../../../transport/http2/preface.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import type { TryAgain } from '../../../connectors/kit/descriptor.ts';
+import { statusOnly } from '../../../transport/grpc/header-blocks.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { Http2Connection } from '../../../transport/http2/connection.ts';
+import { HTTP2_LIMITS } from '../../../transport/http2/limits.ts';
+import { PrefaceReader } from '../../../transport/http2/preface.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** The error that clients get while the cluster has no leader. */
 export const NO_LEADER =

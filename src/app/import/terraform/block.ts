@@ -1,7 +1,7 @@
-import type { ExpansionBudget } from '../../../input/files/expansion.js';
-import { NotKnown, notKnown } from '../../../connectors/kit/not-known.js';
-import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.js';
-import { parametersIn } from './unknowns.js';
+import type { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { NotKnown, notKnown } from '../../../connectors/kit/not-known.ts';
+import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.ts';
+import { parametersIn } from './unknowns.ts';
 import {
   EvaluationError,
   isList,
@@ -11,7 +11,7 @@ import {
   convertToString,
   toPlain,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 /** The arguments of a block, from a configuration or from Terraform's JSON output. */
 export interface Arguments {

@@ -1,8 +1,8 @@
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import type { Arguments } from './block.js';
-import { placeOf, scopeWith, type Evaluator, type Scope } from './evaluator.js';
-import type { Block, Body } from './syntax/outline.js';
-import { entriesOf, known, listOf, type Value } from './values.js';
+import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import type { Arguments } from './block.ts';
+import { placeOf, scopeWith, type Evaluator, type Scope } from './evaluator.ts';
+import type { Block, Body } from './syntax/outline.ts';
+import { entriesOf, known, listOf, type Value } from './values.ts';
 
 /** They tell Terraform how to manage a resource, and are no arguments of it. */
 const META = /^(count|for_each|provider|depends_on|lifecycle|provisioner|connection|timeouts)$/;

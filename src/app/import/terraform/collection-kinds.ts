@@ -1,7 +1,7 @@
 // Terraform tells lists from tuples and maps from objects. That decides `==`, and which values are converted to strings.
-import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.js';
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import { compare, unsureOf } from './numbers.js';
+import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.ts';
+import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { compare, unsureOf } from './numbers.ts';
 import {
   isList,
   isMap,
@@ -13,7 +13,7 @@ import {
   ValueSet,
   type Value,
   type ValueMap,
-} from './values.js';
+} from './values.ts';
 
 /** `uniform`: a list or a map, whose items have one type. `structural`: a tuple or an object. */
 type Kind = 'uniform' | 'structural';

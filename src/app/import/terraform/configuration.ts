@@ -1,18 +1,18 @@
 import { resolve } from 'node:path';
-import type { ExpansionBudget } from '../../../input/files/expansion.js';
-import { FileError } from '../../../input/files/read-file.js';
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import { noteMissingVariables, type Instance } from './block.js';
-import { Evaluator, placeOf } from './evaluator.js';
-import { CONFIGURATION_FILE, filesOf } from './file-names.js';
-import { definitionsOf, readBody, type Definitions } from './module-files.js';
-import { ModuleSources } from './module-sources.js';
-import { Module } from './module.js';
-import { noteOthers, type Providers, type Resources } from './providers.js';
-import { literal, type Expression } from './syntax/expression.js';
-import type { Attribute, Block } from './syntax/outline.js';
-import type { ParseSource } from './syntax/parser-thread.js';
-import { takesText } from './types.js';
+import type { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { FileError } from '../../../input/files/read-file.ts';
+import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { noteMissingVariables, type Instance } from './block.ts';
+import { Evaluator, placeOf } from './evaluator.ts';
+import { CONFIGURATION_FILE, filesOf } from './file-names.ts';
+import { definitionsOf, readBody, type Definitions } from './module-files.ts';
+import { ModuleSources } from './module-sources.ts';
+import { Module } from './module.ts';
+import { noteOthers, type Providers, type Resources } from './providers.ts';
+import { literal, type Expression } from './syntax/expression.ts';
+import type { Attribute, Block } from './syntax/outline.ts';
+import type { ParseSource } from './syntax/parser-thread.ts';
+import { takesText } from './types.ts';
 
 const CALL_META = /^(source|version|count|for_each|providers|depends_on)$/;
 

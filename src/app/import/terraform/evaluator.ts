@@ -1,14 +1,14 @@
-import { ExpansionBudget } from '../../../input/files/expansion.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import { isEqual, kindOf, unified, withKind } from './collection-kinds.js';
-import { callFunction } from './functions/index.js';
-import { calculate, compare, isArithmetic, negated, PLAN_HINT } from './numbers.js';
-import { SPLAT_ITEM, type Expression, type ForExpression } from './syntax/expression.js';
-import type { Attribute, Position } from './syntax/outline.js';
-import type { ParseSource } from './syntax/parser-thread.js';
-import { Syntax } from './syntax/syntax.js';
-import { alsoNeeding, isDeployed } from './unknowns.js';
+import { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { isEqual, kindOf, unified, withKind } from './collection-kinds.ts';
+import { callFunction } from './functions/index.ts';
+import { calculate, compare, isArithmetic, negated, PLAN_HINT } from './numbers.ts';
+import { SPLAT_ITEM, type Expression, type ForExpression } from './syntax/expression.ts';
+import type { Attribute, Position } from './syntax/outline.ts';
+import type { ParseSource } from './syntax/parser-thread.ts';
+import { Syntax } from './syntax/syntax.ts';
+import { alsoNeeding, isDeployed } from './unknowns.ts';
 import {
   Deferred,
   entriesOf,
@@ -24,7 +24,7 @@ import {
   convertToString,
   ValueSet,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 /** Expressions and references that wait for each other. It keeps the evaluation within the stack. */
 const DEPTH_MAX = 400;

@@ -1,13 +1,13 @@
-import type { ImportedFile, ImportOptions } from '../../../connectors/kit/importer.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import type { TerraformProject } from '../../../connectors/kit/terraform.js';
-import { DESCRIPTORS } from '../../serving/connectors.js';
-import { noteMissingVariables, ResourceReader } from './block.js';
-import { Configuration, type Root } from './configuration.js';
-import { Providers, type Resources } from './providers.js';
-import { Shown } from './shown.js';
-import { withParser } from './syntax/parser-thread.js';
+import type { ImportedFile, ImportOptions } from '../../../connectors/kit/importer.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import type { TerraformProject } from '../../../connectors/kit/terraform.ts';
+import { DESCRIPTORS } from '../../serving/connectors.ts';
+import { noteMissingVariables, ResourceReader } from './block.ts';
+import { Configuration, type Root } from './configuration.ts';
+import { Providers, type Resources } from './providers.ts';
+import { Shown } from './shown.ts';
+import { withParser } from './syntax/parser-thread.ts';
 
 /** Converts a root module. Rejects with FileError or ContentError. */
 export async function importConfiguration(root: Root, options: ImportOptions): Promise<ImportedFile> {

@@ -1,8 +1,8 @@
-import { callFunction } from './functions/index.js';
-import { render } from './functions/encodings.js';
-import type { Instance } from './block.js';
-import type { Evaluator } from './evaluator.js';
-import { isList, listOf, mapOf, convertToString, type Value } from './values.js';
+import { callFunction } from './functions/index.ts';
+import { render } from './functions/encodings.ts';
+import type { Instance } from './block.ts';
+import type { Evaluator } from './evaluator.ts';
+import { isList, listOf, mapOf, convertToString, type Value } from './values.ts';
 
 type Attribute = (argument: (name: string) => Value, evaluator: Evaluator, address: string) => Value;
 

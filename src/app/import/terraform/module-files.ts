@@ -1,10 +1,10 @@
 import { basename } from 'node:path';
-import { FileError, readTextFile } from '../../../input/files/read-file.js';
-import { placeOf } from './evaluator.js';
-import { VARIABLES_FILE } from './file-names.js';
-import { JsonBody } from './syntax/json-body.js';
-import type { Attribute, Block, Body } from './syntax/outline.js';
-import type { Syntax } from './syntax/syntax.js';
+import { FileError, readTextFile } from '../../../input/files/read-file.ts';
+import { placeOf } from './evaluator.ts';
+import { VARIABLES_FILE } from './file-names.ts';
+import { JsonBody } from './syntax/json-body.ts';
+import type { Attribute, Block, Body } from './syntax/outline.ts';
+import type { Syntax } from './syntax/syntax.ts';
 
 const OVERRIDE_FILE = /(^|_)override\.(tf|tofu)(\.json)?$/;
 

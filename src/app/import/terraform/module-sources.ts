@@ -1,15 +1,15 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, join, posix } from 'node:path';
-import { tryJson } from '../../../input/files/json.js';
-import { readTextFile } from '../../../input/files/read-file.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { notKnown } from '../../../connectors/kit/not-known.js';
-import type { Evaluator } from './evaluator.js';
-import { CONFIGURATION_FILE, filesOf } from './file-names.js';
-import { definitionsOf, readBody, type Definitions } from './module-files.js';
-import type { ModuleSource } from './module.js';
-import type { Providers } from './providers.js';
-import type { Block } from './syntax/outline.js';
+import { tryJson } from '../../../input/files/json.ts';
+import { readTextFile } from '../../../input/files/read-file.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { notKnown } from '../../../connectors/kit/not-known.ts';
+import type { Evaluator } from './evaluator.ts';
+import { CONFIGURATION_FILE, filesOf } from './file-names.ts';
+import { definitionsOf, readBody, type Definitions } from './module-files.ts';
+import type { ModuleSource } from './module.ts';
+import type { Providers } from './providers.ts';
+import type { Block } from './syntax/outline.ts';
 
 /** Modules that call each other. */
 const MODULE_DEPTH_MAX = 16;

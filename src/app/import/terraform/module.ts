@@ -1,15 +1,15 @@
 import { resolve } from 'node:path';
-import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import { argumentsOf, type Arguments, type Instance, type Reporting } from './block.js';
-import { BodyArguments, eachOf, Memo } from './body-arguments.js';
-import { placeOf, scopeWith, type Evaluator, type Scope } from './evaluator.js';
-import { localData } from './local-data.js';
-import type { Definitions } from './module-files.js';
-import type { Providers } from './providers.js';
-import type { Expression } from './syntax/expression.js';
-import type { Attribute, Block } from './syntax/outline.js';
-import { conform } from './types.js';
-import { deployedValue, stepTo } from './unknowns.js';
+import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { argumentsOf, type Arguments, type Instance, type Reporting } from './block.ts';
+import { BodyArguments, eachOf, Memo } from './body-arguments.ts';
+import { placeOf, scopeWith, type Evaluator, type Scope } from './evaluator.ts';
+import { localData } from './local-data.ts';
+import type { Definitions } from './module-files.ts';
+import type { Providers } from './providers.ts';
+import type { Expression } from './syntax/expression.ts';
+import type { Attribute, Block } from './syntax/outline.ts';
+import { conform } from './types.ts';
+import { deployedValue, stepTo } from './unknowns.ts';
 import {
   Deferred,
   entriesOf,
@@ -23,7 +23,7 @@ import {
   convertToString,
   ValueSet,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 /** The steps that an instance of a resource or a module costs. */
 const INSTANCE_STEPS = 30;

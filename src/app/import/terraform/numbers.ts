@@ -1,5 +1,5 @@
 // Terraform computes with 512 bits. A result that 53 bits may have changed is never used as if it were right.
-import { notKnown } from '../../../connectors/kit/not-known.js';
+import { notKnown } from '../../../connectors/kit/not-known.ts';
 
 /** A number that is close to Terraform's. */
 export class Approximate {

@@ -1,8 +1,8 @@
-import { otherResourcesNote } from '../../../connectors/kit/import-notes.js';
-import type { ImportOptions } from '../../../connectors/kit/importer.js';
-import type { ComputedAttribute, TerraformMapping } from '../../../connectors/kit/terraform.js';
-import { ResourceReader, type Instance, type Reporting } from './block.js';
-import { fromPlain, type Value } from './values.js';
+import { otherResourcesNote } from '../../../connectors/kit/import-notes.ts';
+import type { ImportOptions } from '../../../connectors/kit/importer.ts';
+import type { ComputedAttribute, TerraformMapping } from '../../../connectors/kit/terraform.ts';
+import { ResourceReader, type Instance, type Reporting } from './block.ts';
+import { fromPlain, type Value } from './values.ts';
 
 /** What the connectors know about Terraform's providers. */
 export class Providers {

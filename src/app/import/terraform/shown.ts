@@ -1,10 +1,10 @@
-import { ExpansionBudget } from '../../../input/files/expansion.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { NotKnown } from '../../../connectors/kit/not-known.js';
-import { argumentsOf, type Arguments, type Instance } from './block.js';
-import { Memo } from './body-arguments.js';
-import { noteOthers, type Providers, type Resources } from './providers.js';
-import { fromPlain, type Value } from './values.js';
+import { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { NotKnown } from '../../../connectors/kit/not-known.ts';
+import { argumentsOf, type Arguments, type Instance } from './block.ts';
+import { Memo } from './body-arguments.ts';
+import { noteOthers, type Providers, type Resources } from './providers.ts';
+import { fromPlain, type Value } from './values.ts';
 
 /** The arguments that name another resource. If such an argument has one reference, it is that reference. */
 const LINK = /(^|_)(arn|url|id|endpoint|topic|schema|name|rule)$/;

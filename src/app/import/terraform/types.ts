@@ -1,7 +1,7 @@
-import { orUnknown } from '../../../connectors/kit/not-known.js';
-import { asUniform, withKind } from './collection-kinds.js';
-import type { Evaluator, Scope } from './evaluator.js';
-import type { Expression } from './syntax/expression.js';
+import { orUnknown } from '../../../connectors/kit/not-known.ts';
+import { asUniform, withKind } from './collection-kinds.ts';
+import type { Evaluator, Scope } from './evaluator.ts';
+import type { Expression } from './syntax/expression.ts';
 import {
   fail,
   flagOf,
@@ -12,7 +12,7 @@ import {
   known,
   ValueSet,
   type Value,
-} from './values.js';
+} from './values.ts';
 
 const NO_NAMES: Scope = () => fail('a default value cannot refer to anything');
 

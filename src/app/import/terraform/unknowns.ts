@@ -1,7 +1,7 @@
-import type { ExpansionBudget } from '../../../input/files/expansion.js';
-import { parameterFlag } from '../../../connectors/kit/import-notes.js';
-import { NotKnown } from '../../../connectors/kit/not-known.js';
-import type { Value } from './values.js';
+import type { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { parameterFlag } from '../../../connectors/kit/import-notes.ts';
+import { NotKnown } from '../../../connectors/kit/not-known.ts';
+import type { Value } from './values.ts';
 
 /** One unknown value names no more, so that joining them stays cheap. */
 const PARAMETERS_MAX = 200;

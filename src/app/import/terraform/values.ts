@@ -1,8 +1,8 @@
-import { NUMBER_TEXT, stringifyExactJson, stringifyMember } from '../../../base/exact-json.js';
-import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.js';
-import { isTable } from '../../../input/schemas/read.js';
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.js';
-import { Approximate, numberText, parseNumber, unsureOf, type Numeric } from './numbers.js';
+import { NUMBER_TEXT, stringifyExactJson, stringifyMember } from '../../../base/exact-json.ts';
+import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.ts';
+import { isTable } from '../../../input/schemas/read.ts';
+import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { Approximate, numberText, parseNumber, unsureOf, type Numeric } from './numbers.ts';
 
 /** A value of Terraform's language. A collection may hold NotKnown, which is thrown when that item is used. */
 export type Value =

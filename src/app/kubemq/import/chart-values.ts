@@ -1,13 +1,13 @@
 // Turns a KubemqCluster, or the values of KubeMQ's chart, into values for Polymq's chart.
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import type { ChartValues } from '../../import/chart-values.js';
-import { LOGIN_KEYS } from '../../implied-defaults.js';
-import { SETTINGS } from '../../settings.js';
-import { clusterVariablesOf } from './cluster-variables.js';
-import { convertVariables, skippedNotes } from './convert-variables.js';
-import { fieldsOf, type Field } from './fields.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import type { ChartValues } from '../../import/chart-values.ts';
+import { LOGIN_KEYS } from '../../implied-defaults.ts';
+import { SETTINGS } from '../../settings.ts';
+import { clusterVariablesOf } from './cluster-variables.ts';
+import { convertVariables, skippedNotes } from './convert-variables.ts';
+import { fieldsOf, type Field } from './fields.ts';
 
 /** The operator's default. */
 const REPLICAS = 3;

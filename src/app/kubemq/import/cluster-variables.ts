@@ -1,6 +1,6 @@
 // The variables that KubeMQ's operator makes of the fields of a KubemqCluster.
-import { asBoolean } from '../../../input/files/scalars.js';
-import { variableNameOf, type Field, type Variable } from './fields.js';
+import { asBoolean } from '../../../input/files/scalars.ts';
+import { variableNameOf, type Field, type Variable } from './fields.ts';
 
 /** The sections whose variables begin with `CONNECTORS`. */
 const CONNECTORS = [

@@ -1,8 +1,8 @@
 // KubeMQ's config.yaml.
-import type { ImportedFile } from '../../../connectors/kit/importer.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { convertVariables } from './convert-variables.js';
-import { fieldsOf, variableNameOf, type Field, type Variable } from './fields.js';
+import type { ImportedFile } from '../../../connectors/kit/importer.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { convertVariables } from './convert-variables.ts';
+import { fieldsOf, variableNameOf, type Field, type Variable } from './fields.ts';
 
 /** The keys whose variable has another name than their path. */
 const RENAMED: ReadonlyMap<string, string> = new Map([

@@ -1,15 +1,15 @@
 // Converts the fields of a KubeMQ file through the table of its variables.
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean } from '../../../input/files/scalars.js';
-import type { Environment } from '../../../input/files/variables.js';
-import { loadConfig } from '../../../ops/config/load.js';
-import { readValue } from '../../../ops/config/read-value.js';
-import { environmentSource, valuesSource, type Source } from '../../../ops/config/source.js';
-import { withImpliedDefaults } from '../../implied-defaults.js';
-import { SETTINGS, settingsSchema, type Config } from '../../settings.js';
-import { ADDRESS_SETTINGS } from '../addresses.js';
-import { isKubemqVariable, OWN_NAMES, readKubemqAliases, unsupportedVariables } from '../read-variables.js';
-import type { Variable } from './fields.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean } from '../../../input/files/scalars.ts';
+import type { Environment } from '../../../input/files/variables.ts';
+import { loadConfig } from '../../../ops/config/load.ts';
+import { readValue } from '../../../ops/config/read-value.ts';
+import { environmentSource, valuesSource, type Source } from '../../../ops/config/source.ts';
+import { withImpliedDefaults } from '../../implied-defaults.ts';
+import { SETTINGS, settingsSchema, type Config } from '../../settings.ts';
+import { ADDRESS_SETTINGS } from '../addresses.ts';
+import { isKubemqVariable, OWN_NAMES, readKubemqAliases, unsupportedVariables } from '../read-variables.ts';
+import type { Variable } from './fields.ts';
 
 /** What KubeMQ does without being told. */
 const KUBEMQ_DEFAULTS: ReadonlyMap<string, unknown> = new Map<string, unknown>([

@@ -1,7 +1,7 @@
 // The fields of KubeMQ's files, as the variables that they stand for.
-import { asText } from '../../../input/files/scalars.js';
-import { isTable } from '../../../input/schemas/read.js';
-import { KUBEMQ_VARIABLES } from '../variables.js';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable } from '../../../input/schemas/read.ts';
+import { KUBEMQ_VARIABLES } from '../variables.ts';
 
 export interface Field {
   readonly path: readonly string[];

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { temporaryFolder } from '../../../../test/support/harness/folder.js';
-import { SystemClock } from '../../../base/clock.js';
-import { runProgram } from '../../cli/program.js';
-import { readConfig } from '../../read-config.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.ts';
+import { SystemClock } from '../../../base/clock.ts';
+import { runProgram } from '../../cli/program.ts';
+import { readConfig } from '../../read-config.ts';
 
 function written(content: string | object): string {
   const folder = temporaryFolder();

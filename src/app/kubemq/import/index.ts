@@ -1,11 +1,11 @@
 // Recognizes KubeMQ's files.
-import type { ForeignFile, ImportedFile } from '../../../connectors/kit/importer.js';
-import { KUBEMQ_CONFIG } from '../../../input/files/other-formats.js';
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import type { ChartValues } from '../../import/chart-values.js';
-import { chartValuesOf } from './chart-values.js';
-import { importConfigFile } from './config-file.js';
+import type { ForeignFile, ImportedFile } from '../../../connectors/kit/importer.ts';
+import { KUBEMQ_CONFIG } from '../../../input/files/other-formats.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import type { ChartValues } from '../../import/chart-values.ts';
+import { chartValuesOf } from './chart-values.ts';
+import { importConfigFile } from './config-file.ts';
 
 /** The top of KubeMQ's chart values has at least one of the first keys, and more of all these than of others. */
 const VALUES_SIGN = /^(key|license|keySecretRef|standalone|nodeSelectors)$/;

@@ -1,8 +1,8 @@
 // The answers that have a codec of their own. The others travel whole, as plain values.
-import type { BrowsedMessage, BrowsePage } from '../../../core/browse-types.js';
-import type { AppendResult, LogEvent } from '../../../core/log-types.js';
-import type { Delivery, PeekedMessage, SendResult, SettleResult } from '../../../core/queue-types.js';
-import { local, SENT, type FieldTable } from './table.js';
+import type { BrowsedMessage, BrowsePage } from '../../../core/browse-types.ts';
+import type { AppendResult, LogEvent } from '../../../core/log-types.ts';
+import type { Delivery, PeekedMessage, SendResult, SettleResult } from '../../../core/queue-types.ts';
+import { local, SENT, type FieldTable } from './table.ts';
 
 export const SEND_RESULT = {
   ok: SENT,

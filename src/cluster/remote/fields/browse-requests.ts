@@ -1,8 +1,8 @@
 // The requests with which operators read and remove messages.
-import type { BrowseRequest, Replacement, TakeOrder, TakeRequest } from '../../../core/browse-types.js';
-import type { PeekOptions, PurgeScope } from '../../../core/queue-types.js';
-import type { InspectRequest } from '../../../core/waiting-types.js';
-import { SENT, sentSince, type FieldTable } from './table.js';
+import type { BrowseRequest, Replacement, TakeOrder, TakeRequest } from '../../../core/browse-types.ts';
+import type { PeekOptions, PurgeScope } from '../../../core/queue-types.ts';
+import type { InspectRequest } from '../../../core/waiting-types.ts';
+import { SENT, sentSince, type FieldTable } from './table.ts';
 
 export const PEEK_OPTIONS = {
   state: SENT,

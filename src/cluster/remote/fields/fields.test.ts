@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { FIELD_CASES, SAMPLES, TABLES } from '../../../../test/support/cluster/crossing/cases.js';
-import { THIS_BUILD } from '../../../../test/support/cluster/crossing/link.js';
-import { announces, withFeatures } from '../../features.js';
+import { FIELD_CASES, SAMPLES, TABLES } from '../../../../test/support/cluster/crossing/cases.ts';
+import { THIS_BUILD } from '../../../../test/support/cluster/crossing/link.ts';
+import { announces, withFeatures } from '../../features.ts';
 
 it('every table has samples, with a value for each of its fields', () => {
   const declared = readdirSync(import.meta.dirname)

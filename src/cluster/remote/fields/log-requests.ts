@@ -1,8 +1,8 @@
 // The requests about logs. The other requests of `BatchLogs` travel whole, as plain values.
-import type { BatchReadRequest, BatchWaitRequest } from '../../../core/batch-types.js';
-import type { AppendOptions, LogReadRequest, SubscribeRequest } from '../../../core/log-types.js';
-import type { WindowLeaseRequest, WindowSettleRequest } from '../../../core/window-types.js';
-import { local, SENT, sentSince, type FieldTable } from './table.js';
+import type { BatchReadRequest, BatchWaitRequest } from '../../../core/batch-types.ts';
+import type { AppendOptions, LogReadRequest, SubscribeRequest } from '../../../core/log-types.ts';
+import type { WindowLeaseRequest, WindowSettleRequest } from '../../../core/window-types.ts';
+import { local, SENT, sentSince, type FieldTable } from './table.ts';
 
 export const APPEND_OPTIONS = {
   createMissing: SENT,

@@ -1,7 +1,7 @@
 // The requests about queues' messages. A table that `sentFields` reads decides the order of the bytes, so add a new field at its end.
-import type { Commit, CommittedSettlement, ParkedRequest } from '../../../core/commit-types.js';
-import type { AcquireRequest, GroupListRequest, GroupLock } from '../../../core/lock-types.js';
-import type { MessagePolicy, OutgoingMessage } from '../../../core/message.js';
+import type { Commit, CommittedSettlement, ParkedRequest } from '../../../core/commit-types.ts';
+import type { AcquireRequest, GroupListRequest, GroupLock } from '../../../core/lock-types.ts';
+import type { MessagePolicy, OutgoingMessage } from '../../../core/message.ts';
 import type {
   Ack,
   ConsumerProfile,
@@ -11,9 +11,9 @@ import type {
   Settlement,
   SettleRequest,
   Transfer,
-} from '../../../core/queue-types.js';
-import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.js';
-import { local, SENT, sentAs, sentSince, type FieldTable } from './table.js';
+} from '../../../core/queue-types.ts';
+import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.ts';
+import { local, SENT, sentAs, sentSince, type FieldTable } from './table.ts';
 
 const LEASE_END = {
   cause: sentSince('0.8.0', 'It reads the flags `uncounted` and `wasInterrupted`, which are sent too'),

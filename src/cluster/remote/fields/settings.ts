@@ -1,15 +1,15 @@
 // A channel's settings travel as JSON, in changes and in the catalog, and every later release reads them from the store. A node of the
 // previous release ignores a new one, so that needs a store feature if ignoring it would lose or reorder messages.
-import type { LogSettings } from '../../../core/log-types.js';
-import type { GroupKeySettings } from '../../../core/message.js';
-import { BATCH_LOGS, GROUP_KEYS } from '../../../core/ports/store-features.js';
+import type { LogSettings } from '../../../core/log-types.ts';
+import type { GroupKeySettings } from '../../../core/message.ts';
+import { BATCH_LOGS, GROUP_KEYS } from '../../../core/ports/store-features.ts';
 import type {
   BackoffSettings,
   DeadLetterSettings,
   OrderingSettings,
   QueueSettings,
-} from '../../../core/queue-types.js';
-import { SENT, sentWith, type FieldTable } from './table.js';
+} from '../../../core/queue-types.ts';
+import { SENT, sentWith, type FieldTable } from './table.ts';
 
 export const QUEUE_SETTINGS = {
   durable: SENT,

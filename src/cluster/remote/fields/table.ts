@@ -1,5 +1,5 @@
 // Each type that crosses nodes or releases has a table of its fields, so a new field does not compile until it is classified. See docs/adr/0104.
-import { PREVIOUS_RELEASE, type Release } from '../../../core/ports/releases.js';
+import { PREVIOUS_RELEASE, type Release } from '../../../core/ports/releases.ts';
 
 export interface Sent {
   readonly is: 'sent';

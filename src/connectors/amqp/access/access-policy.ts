@@ -1,6 +1,6 @@
-import type { Origin } from '../../../core/access/resource.js';
-import type { Identity } from '../model/clients.js';
-import type { Clients, ProtocolClient } from '../../kit/access/clients.js';
+import type { Origin } from '../../../core/access/resource.ts';
+import type { Identity } from '../model/clients.ts';
+import type { Clients, ProtocolClient } from '../../kit/access/clients.ts';
 
 /** The client whose rights the broker's access rules check. */
 export function clientFor(

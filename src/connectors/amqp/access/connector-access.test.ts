@@ -1,22 +1,22 @@
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../../base/log.js';
-import { ManualClock } from '../../../base/clock.js';
-import { OpenGate, PolicyGate } from '../../../core/access/gatekeeper.js';
-import { AccessPolicy } from '../../../core/access/policy.js';
-import { openBroker } from '../../../core/broker.js';
-import { BrokerError } from '../../../core/errors.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { NO_IDENTITY, type Identity } from '../../kit/access/identity.js';
-import { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { createClients } from '../../kit/access/clients.js';
-import { ConnectorAccess } from './connector-access.js';
-import { CredentialList } from '../../kit/access/credential-list.js';
-import { LocalAccess } from './local-access.js';
-import { SystemIds } from '../../../base/ids.js';
-import { MessageEvents } from '../../../core/ports/observer.js';
-import { ImportedUsers } from './imported-users.js';
-import { checkLogin } from './login.js';
-import { DEFAULT_HASHING, hashPassword } from './password.js';
+import { silentLog } from '../../../base/log.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { OpenGate, PolicyGate } from '../../../core/access/gatekeeper.ts';
+import { AccessPolicy } from '../../../core/access/policy.ts';
+import { openBroker } from '../../../core/broker.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { NO_IDENTITY, type Identity } from '../../kit/access/identity.ts';
+import { QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { createClients } from '../../kit/access/clients.ts';
+import { ConnectorAccess } from './connector-access.ts';
+import { CredentialList } from '../../kit/access/credential-list.ts';
+import { LocalAccess } from './local-access.ts';
+import { SystemIds } from '../../../base/ids.ts';
+import { MessageEvents } from '../../../core/ports/observer.ts';
+import { ImportedUsers } from './imported-users.ts';
+import { checkLogin } from './login.ts';
+import { DEFAULT_HASHING, hashPassword } from './password.ts';
 
 const tokens: Identity = {
   required: true,

@@ -1,14 +1,14 @@
-import type { Clients } from '../../kit/access/clients.js';
-import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.js';
-import { type QueueChannelMapping, channelOf } from '../mapping/queue-channel.js';
-import type { Asked, AccessPolicy, Credentials, Topic } from './access-policy.js';
-import { DEFAULT_EXCHANGE, permissionOf, clientFor } from './access-policy.js';
-import type { Identity } from '../model/clients.js';
-import type { LocalAccess } from './local-access.js';
-import { checkLogin, listedSecretOf } from './login.js';
-import { isImported, type ImportedUsers } from './imported-users.js';
+import type { Clients } from '../../kit/access/clients.ts';
+import { ACCESSES, ANY_ACCESS, type Origin } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { type Identity as TokenIdentity, passwordToken, watchShown } from '../../kit/access/identity.ts';
+import { type QueueChannelMapping, channelOf } from '../mapping/queue-channel.ts';
+import type { Asked, AccessPolicy, Credentials, Topic } from './access-policy.ts';
+import { DEFAULT_EXCHANGE, permissionOf, clientFor } from './access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import type { LocalAccess } from './local-access.ts';
+import { checkLogin, listedSecretOf } from './login.ts';
+import { isImported, type ImportedUsers } from './imported-users.ts';
 
 const ACCESS_OF = { configure: 'manage', write: 'write', read: 'read' } as const;
 

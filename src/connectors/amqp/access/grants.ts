@@ -1,9 +1,9 @@
 /** Turns AMQP's permission checks into grants. They are a session's only way to messages. */
-import type { Broker } from '../../../core/broker-api.js';
-import { STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.js';
-import { requirePermission, PUBLISH_RIGHTS, type Caller } from './permissions.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import type { PublishGrant, ReadGrant, Grants } from '../../../core/access/grants.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import { STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.ts';
+import { requirePermission, PUBLISH_RIGHTS, type Caller } from './permissions.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import type { PublishGrant, ReadGrant, Grants } from '../../../core/access/grants.ts';
 
 interface Grantee extends Caller {
   readonly grants: Grants;

@@ -1,8 +1,8 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ImportedUserList } from '../../kit/access/identity.js';
-import { Limits } from './limits.js';
-import { CredentialList } from '../../kit/access/credential-list.js';
-import { LocalAccess } from './local-access.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ImportedUserList } from '../../kit/access/identity.ts';
+import { Limits } from './limits.ts';
+import { CredentialList } from '../../kit/access/credential-list.ts';
+import { LocalAccess } from './local-access.ts';
 
 /** For `polymq users` and the console. It reads the registry once, because the connector runs on only one node. */
 export function importedUserList(broker: Broker): ImportedUserList {

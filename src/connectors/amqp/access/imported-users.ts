@@ -1,17 +1,17 @@
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { ACCESSES, RESOURCE_KINDS, type Origin } from '../../../core/access/resource.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { isLoopbackHost } from '../../../transport/net/loopback.js';
-import type { Clients } from '../../kit/access/clients.js';
-import type { Identity as LoginService } from '../../kit/access/identity.js';
-import { GUEST } from '../config.js';
-import { clientFor, type Credentials } from './access-policy.js';
-import type { Identity, KnownUser } from '../model/clients.js';
-import type { LocalAccess } from './local-access.js';
-import { isPlainName, nameOf } from '../../../core/access/principal.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { ACCESSES, RESOURCE_KINDS, type Origin } from '../../../core/access/resource.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { isLoopbackHost } from '../../../transport/net/loopback.ts';
+import type { Clients } from '../../kit/access/clients.ts';
+import type { Identity as LoginService } from '../../kit/access/identity.ts';
+import { GUEST } from '../config.ts';
+import { clientFor, type Credentials } from './access-policy.ts';
+import type { Identity, KnownUser } from '../model/clients.ts';
+import type { LocalAccess } from './local-access.ts';
+import { isPlainName, nameOf } from '../../../core/access/principal.ts';
 
 /** Ends the principal of an imported user. No token gives it, because a token's groups do not repeat. */
 const MARK = '\0\0';

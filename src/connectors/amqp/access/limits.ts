@@ -1,9 +1,9 @@
-import { percentEncode } from '../../../base/percent.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Occupant } from '../model/clients.js';
+import { percentEncode } from '../../../base/percent.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { Occupant } from '../model/clients.ts';
 
 /** The limits that an administrator can set, under RabbitMQ's names. */
 export const LIMIT_NAMES = {

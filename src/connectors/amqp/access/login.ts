@@ -1,13 +1,13 @@
-import type { Origin } from '../../../core/access/resource.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { passwordToken, type Identity as LoginService } from '../../kit/access/identity.js';
-import { prove } from '../../kit/access/logins.js';
-import type { Secret } from '../../kit/access/secrets.js';
-import type { Credentials } from './access-policy.js';
-import type { Identity } from '../model/clients.js';
-import type { LocalAccess } from './local-access.js';
-import { isOutage } from '../../../core/errors.js';
-import { isImported, type ImportedUsers } from './imported-users.js';
+import type { Origin } from '../../../core/access/resource.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { passwordToken, type Identity as LoginService } from '../../kit/access/identity.ts';
+import { prove } from '../../kit/access/logins.ts';
+import type { Secret } from '../../kit/access/secrets.ts';
+import type { Credentials } from './access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import type { LocalAccess } from './local-access.ts';
+import { isOutage } from '../../../core/errors.ts';
+import { isImported, type ImportedUsers } from './imported-users.ts';
 
 /** The protocol in the origin of a connection to the port that other connectors share. */
 export const SHARED_PORT = 'amqp';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fitsPassword, hashPassword } from './password.js';
+import { fitsPassword, hashPassword } from './password.ts';
 
 describe('password hashes', () => {
   it("match RabbitMQ's", () => {

@@ -1,11 +1,11 @@
-import type { Exchange } from '../model/types.js';
-import type { AccessPolicy, Asked, Permission } from './access-policy.js';
-import { DEFAULT_EXCHANGE, permissionOf } from './access-policy.js';
-import type { Identity } from '../model/clients.js';
-import { isReplyName } from '../topology/direct-replies.js';
-import { isImported } from './imported-users.js';
-import { ReplyError } from '../wire/reply.js';
-import { ITEM_BY_ITEM } from '../../kit/access/declarations.js';
+import type { Exchange } from '../model/types.ts';
+import type { AccessPolicy, Asked, Permission } from './access-policy.ts';
+import { DEFAULT_EXCHANGE, permissionOf } from './access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import { isReplyName } from '../topology/direct-replies.ts';
+import { isImported } from './imported-users.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { ITEM_BY_ITEM } from '../../kit/access/declarations.ts';
 
 /** Whose permissions are checked, and where. */
 export interface Caller {

@@ -1,9 +1,9 @@
-import type { Log } from '../../../base/log.js';
-import { requireRegex } from '../../../base/regex/bounded-regex.js';
-import { percentEncode } from '../../../base/percent.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { StoredPattern } from '../mapping/stored-pattern.js';
+import type { Log } from '../../../base/log.ts';
+import { requireRegex } from '../../../base/regex/bounded-regex.ts';
+import { percentEncode } from '../../../base/percent.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { StoredPattern } from '../mapping/stored-pattern.ts';
 
 const KIND = 'amqp.topic-permission';
 

@@ -1,4 +1,4 @@
-import type { DialectDescription, Greeting } from '../../../transport/amqp10/sharing/description.js';
+import type { DialectDescription, Greeting } from '../../../transport/amqp10/sharing/description.ts';
 
 /** The name under which the connector takes the AMQP 1.0 connections of both its ports. */
 export const AMQP10_LISTENER = 'amqp10';

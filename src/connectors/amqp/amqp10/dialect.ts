@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { serveConnection } from '../../../transport/amqp10/connection.js';
+import { serveConnection } from '../../../transport/amqp10/connection.ts';
 import type {
   Connection,
   Dialect,
@@ -7,30 +7,30 @@ import type {
   OpenAnswer,
   OpenRequest,
   Sasl,
-} from '../../../transport/amqp10/dialect.js';
-import { LIMITS_BEFORE_LOGIN, type Limits } from '../../../transport/amqp10/limits.js';
-import { RequestNodes } from '../../../transport/amqp10/request-nodes.js';
-import { readPlain } from '../../../transport/amqp10/sasl.js';
-import { openAnswerOf } from '../../../transport/amqp10/sharing/greeting.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { peerNameOf } from '../../../transport/net/tls-gate.js';
-import { GUEST } from '../config.js';
-import type { Credentials } from '../access/access-policy.js';
-import { AMQP_LIMITS } from '../config.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { replyErrorOf } from '../errors.js';
-import { TranslatedConnection, type ClientLine, type Login } from '../translated/connection.js';
-import { stringField } from '../wire/field-table.js';
-import { greetingOf, VHOST_PREFIX } from './descriptor.js';
-import { amqpErrorOf, endLink, forcedClose } from './errors.js';
-import { attachConsumer } from './links/consumer-link.js';
-import { attachPublisher } from './links/publisher-link.js';
-import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.js';
-import { tableOf } from './messages/field-values.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
-import { SHARED_PORT } from '../access/login.js';
-import type { LoginDeadline } from '../../kit/hosting/login-deadline.js';
-import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
+} from '../../../transport/amqp10/dialect.ts';
+import { LIMITS_BEFORE_LOGIN, type Limits } from '../../../transport/amqp10/limits.ts';
+import { RequestNodes } from '../../../transport/amqp10/request-nodes.ts';
+import { readPlain } from '../../../transport/amqp10/sasl.ts';
+import { openAnswerOf } from '../../../transport/amqp10/sharing/greeting.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { peerNameOf } from '../../../transport/net/tls-gate.ts';
+import { GUEST } from '../config.ts';
+import type { Credentials } from '../access/access-policy.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { replyErrorOf } from '../errors.ts';
+import { TranslatedConnection, type ClientLine, type Login } from '../translated/connection.ts';
+import { stringField } from '../wire/field-table.ts';
+import { greetingOf, VHOST_PREFIX } from './descriptor.ts';
+import { amqpErrorOf, endLink, forcedClose } from './errors.ts';
+import { attachConsumer } from './links/consumer-link.ts';
+import { attachPublisher } from './links/publisher-link.ts';
+import { attachManagement, MANAGEMENT_ADDRESS } from './management/node.ts';
+import { tableOf } from './messages/field-values.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import { SHARED_PORT } from '../access/login.ts';
+import type { LoginDeadline } from '../../kit/hosting/login-deadline.ts';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.ts';
 
 /** As in RabbitMQ, a client without credentials is this user, with this password. */
 const NAME_CHARACTERS_MAX = 255;

@@ -1,9 +1,9 @@
-import type { Link } from '../../../transport/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { needsReconnect } from '../../kit/reconnect.js';
-import { isTransient, replyErrorOf } from '../errors.js';
-import type { TranslatedConnection } from '../translated/connection.js';
-import type { ReplyCode, ReplyError } from '../wire/reply.js';
+import type { Link } from '../../../transport/amqp10/dialect.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { needsReconnect } from '../../kit/reconnect.ts';
+import { isTransient, replyErrorOf } from '../errors.ts';
+import type { TranslatedConnection } from '../translated/connection.ts';
+import type { ReplyCode, ReplyError } from '../wire/reply.ts';
 
 const CONDITION_OF_CODE: Readonly<Partial<Record<ReplyCode, string>>> = {
   402: CONDITIONS.notAllowed,

@@ -1,8 +1,8 @@
 /** What RabbitMQ's AMQP 1.0 needs besides the methods of AMQP 0-9-1 that it runs. A check throws 403. */
-import { ITEM_BY_ITEM, nothing, through, type Declaration } from '../../kit/access/declarations.js';
-import { REDECLARE, requirePermission, requirePublish, requireVisible } from '../access/permissions.js';
-import type { ChannelHost } from '../channel/host.js';
-import type { Address } from './addresses.js';
+import { ITEM_BY_ITEM, nothing, through, type Declaration } from '../../kit/access/declarations.ts';
+import { REDECLARE, requirePermission, requirePublish, requireVisible } from '../access/permissions.ts';
+import type { ChannelHost } from '../channel/host.ts';
+import type { Address } from './addresses.ts';
 
 type Check = (host: ChannelHost, ...subject: never[]) => void;
 type Table = Readonly<Record<string, Declaration<never, Check, Check>>>;

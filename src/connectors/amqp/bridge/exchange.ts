@@ -1,23 +1,23 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { roomIn } from '../../../core/queue-state.js';
-import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { roomIn } from '../../../core/queue-state.ts';
+import { formatBytes, NO_BODY, type PortableMessage } from '../../kit/portable/message.ts';
 import type {
   BridgedCopies,
   BridgedExchange,
   BridgedSend,
   BridgePlan,
   TopicBridge,
-} from '../../kit/topic-bridge.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
-import { DURATION_MS_MAX } from '../mapping/publish-properties.js';
-import { internalQueue, routingTypeOf, type Exchange, type BridgeQueue, type Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import { encodeProperties } from '../wire/properties.js';
-import { ReplyError } from '../wire/reply.js';
-import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+} from '../../kit/topic-bridge.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { encodeOrigin, encodeRoute } from '../mapping/message-origin.ts';
+import { DURATION_MS_MAX } from '../mapping/publish-properties.ts';
+import { internalQueue, routingTypeOf, type Exchange, type BridgeQueue, type Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { encodeProperties } from '../wire/properties.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { propertiesOf, routingKeyOf, SHORT_STRING_BYTES_MAX, topicOf } from './messages.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 const NO_COPIES: BridgedCopies = { messages: [], appends: [], isBlocked: false };
 /** What a content header frame has besides its property list. */

@@ -1,13 +1,13 @@
 /** Converts between portable messages and those of AMQP 0-9-1, by the rules of RabbitMQ's MQTT plug-in. */
 import { isUtf8 } from 'node:buffer';
-import type { StoredMessage } from '../../../core/message.js';
-import { encodeKey, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
-import { unquoted } from '../amqp10/addresses.js';
-import { readable } from '../mapping/edited-properties.js';
-import { decodeRoute, partsOf } from '../mapping/message-origin.js';
-import { ENCODED_BODY } from '../mapping/value-bodies.js';
-import { stringField, type FieldValue } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
+import type { StoredMessage } from '../../../core/message.ts';
+import { encodeKey, type Attribute, type PortableMessage } from '../../kit/portable/message.ts';
+import { unquoted } from '../amqp10/addresses.ts';
+import { readable } from '../mapping/edited-properties.ts';
+import { decodeRoute, partsOf } from '../mapping/message-origin.ts';
+import { ENCODED_BODY } from '../mapping/value-bodies.ts';
+import { stringField, type FieldValue } from '../wire/field-table.ts';
+import type { Properties } from '../wire/properties.ts';
 
 export const SHORT_STRING_BYTES_MAX = 255;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { AckTimeouts } from './ack-timeouts.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { AckTimeouts } from './ack-timeouts.ts';
 
 describe('acknowledgement timeouts', () => {
   it('report each late delivery when it is due, in whatever order they were added', () => {

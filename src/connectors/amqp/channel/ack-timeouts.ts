@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../base/clock.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
 
 export interface AckTimeoutsOptions {
   readonly isOutstanding: (tag: number) => boolean;

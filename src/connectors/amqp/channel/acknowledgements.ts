@@ -1,28 +1,28 @@
-import { realTime } from '../../../base/clock.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { hasLengthLimit } from '../../../core/queue-state.js';
-import { AMQP_LIMITS } from '../config.js';
-import { isRemote } from './remote-queue.js';
-import { refusedPermission } from '../access/permissions.js';
-import type { Queue } from '../model/types.js';
-import { ReplyError } from '../wire/reply.js';
-import { AckTimeouts } from './ack-timeouts.js';
-import type { Consumer } from './consuming/consumer.js';
-import type { ChannelHost, SettleHow } from './host.js';
-import type { HeldSettlement, Transaction } from './transaction.js';
-import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.js';
-import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
-import { AMQP_POINTS } from '../strict-points.js';
+import { realTime } from '../../../base/clock.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { hasLengthLimit } from '../../../core/queue-state.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { isRemote } from './remote-queue.ts';
+import { refusedPermission } from '../access/permissions.ts';
+import type { Queue } from '../model/types.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { AckTimeouts } from './ack-timeouts.ts';
+import type { Consumer } from './consuming/consumer.ts';
+import type { ChannelHost, SettleHow } from './host.ts';
+import type { HeldSettlement, Transaction } from './transaction.ts';
+import { isOfDeletedQueue, isStreamDelivery, UnackedDeliveries, type Unacked } from './unacked.ts';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
 import {
   countsOnlyFailures,
   isQuorumWithoutLimit,
   requeueOf,
   type RequeueCause,
-} from '../mapping/requeues.js';
-import { causeOfClose } from '../../../transport/net/close-cause.js';
-import { countsOf, type MessageCounts } from '../model/message-counts.js';
-import type { BrokerError } from '../../../core/errors.js';
-import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+} from '../mapping/requeues.ts';
+import { causeOfClose } from '../../../transport/net/close-cause.ts';
+import { countsOf, type MessageCounts } from '../model/message-counts.ts';
+import type { BrokerError } from '../../../core/errors.ts';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 
 /** The channel whose deliveries are acknowledged. */
 export interface AckedChannel {

@@ -1,19 +1,19 @@
-import type { BrokerView } from '../../../core/broker-api.js';
-import { weightOf } from '../topology/consistent-hash.js';
-import { matchMode } from '../topology/headers-match.js';
-import { type Binding, type Exchange, type Queue, routingTypeOf } from '../model/types.js';
-import type { Method } from '../wire/methods.js';
-import { ReplyError } from '../wire/reply.js';
-import type { AmqpChannel } from './amqp-channel.js';
-import type { ChannelHost } from './host.js';
-import type { Transaction } from './transaction.js';
-import { EVERY_MESSAGE } from '../topology/binding-table.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.js';
-import { AMQP_POINTS } from '../strict-points.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.js';
-import type { Origin } from '../../../core/message.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { weightOf } from '../topology/consistent-hash.ts';
+import { matchMode } from '../topology/headers-match.ts';
+import { type Binding, type Exchange, type Queue, routingTypeOf } from '../model/types.ts';
+import type { Method } from '../wire/methods.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { AmqpChannel } from './amqp-channel.ts';
+import type { ChannelHost } from './host.ts';
+import type { Transaction } from './transaction.ts';
+import { EVERY_MESSAGE } from '../topology/binding-table.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import { RABBITMQ_4_DEFAULTS } from '../rabbitmq-versions.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { DEFAULT_CORE_LIMITS } from '../../../core/core-context.ts';
+import type { Origin } from '../../../core/message.ts';
 
 /** Resolves `""` to the last queue declared on this channel. Throws 404 if there is none. */
 export function queueName(channel: AmqpChannel, name: string): string {

@@ -1,5 +1,5 @@
-import type { FrameWriter } from '../wire/frame-writer.js';
-import type { DeliveredContent } from '../topology/direct-replies.js';
+import type { FrameWriter } from '../wire/frame-writer.ts';
+import type { DeliveredContent } from '../topology/direct-replies.ts';
 
 /** Where a session puts what it has for its client: frames for AMQP 0-9-1, and calls for the protocols in `translated/`. */
 export interface ClientWriter extends Pick<FrameWriter, 'method' | 'ack' | 'nack' | 'getOk' | 'return'> {

@@ -1,12 +1,12 @@
 // What sessions need of the other nodes. `cluster/` implements it, and a single node has none of it.
-import type { Clock } from '../../../base/clock.js';
-import type { Holder } from '../../../base/memory/holder.js';
-import type { PublishGrant } from '../../../core/access/grants.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { ResourceAlarm } from '../../../core/queue-types.js';
-import type { Binding, Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Holder } from '../../../base/memory/holder.ts';
+import type { PublishGrant } from '../../../core/access/grants.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { ResourceAlarm } from '../../../core/queue-types.ts';
+import type { Binding, Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
 
 export interface RemoteUses {
   noteConsumer(vhost: Vhost, queue: Queue): void;

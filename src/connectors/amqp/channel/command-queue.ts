@@ -1,5 +1,5 @@
-import type { PublishMethod } from '../wire/command-reader.js';
-import type { Method } from '../wire/methods.js';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import type { Method } from '../wire/methods.ts';
 
 /** One decoded command of a channel. */
 export type Command =

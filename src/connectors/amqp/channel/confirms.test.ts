@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Confirms } from './confirms.js';
+import { Confirms } from './confirms.ts';
 
 function recorder(): { readonly confirms: Confirms; readonly said: string[] } {
   const said: string[] = [];

@@ -1,10 +1,10 @@
-import { exchangeLock, queueLock } from '../topology/lock-names.js';
-import { resourceKey } from '../topology/records.js';
-import type { Method, MethodName } from '../wire/methods.js';
-import type { AmqpChannel } from './amqp-channel.js';
-import { type Operation, OPERATIONS } from './operations/index.js';
-import { cleanName, namedQueue } from './checks.js';
-import { AMQP_RIGHTS } from './rights.js';
+import { exchangeLock, queueLock } from '../topology/lock-names.ts';
+import { resourceKey } from '../topology/records.ts';
+import type { Method, MethodName } from '../wire/methods.ts';
+import type { AmqpChannel } from './amqp-channel.ts';
+import { type Operation, OPERATIONS } from './operations/index.ts';
+import { cleanName, namedQueue } from './checks.ts';
+import { AMQP_RIGHTS } from './rights.ts';
 
 /** The methods that do no harm when they are repeated after an attempt whose outcome is unknown. */
 const REPEATABLE = /^(?:queue\.|exchange\.|basic\.get$)/;

@@ -1,12 +1,12 @@
 // In a cluster, a transaction is one entry in the partition of its acknowledgements. Its other messages go through that one's outbox.
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError, isOutage } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { hasLengthLimit, roomIn } from '../../../core/queue-state.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Unacked } from './unacked.js';
-import type { ChannelHost } from './host.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError, isOutage } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { hasLengthLimit, roomIn } from '../../../core/queue-state.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { Unacked } from './unacked.ts';
+import type { ChannelHost } from './host.ts';
 
 const ROLLED_BACK = 'the transaction was rolled back';
 const NOT_HELD = `${ROLLED_BACK}: a message that it acknowledges was requeued by a failover, or removed`;

@@ -1,6 +1,6 @@
-import { deferred, type Deferred } from '../../../base/deferred.js';
-import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
-import { unansweredRefusalOf } from '../errors.js';
+import { deferred, type Deferred } from '../../../base/deferred.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
+import { unansweredRefusalOf } from '../errors.ts';
 
 /** Publishes that followed each other without anybody waiting in between. */
 export interface PublishGroup {

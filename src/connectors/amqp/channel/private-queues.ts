@@ -1,5 +1,5 @@
 /** Many users have a right to the same pattern of generated names, so such a queue belongs to the one who has declared it. */
-import type { ChannelHost } from './host.js';
+import type { ChannelHost } from './host.ts';
 
 const GENERATED_NAME = /^(?:amq\.gen|stomp-subscription)-/;
 

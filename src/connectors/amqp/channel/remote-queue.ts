@@ -1,9 +1,9 @@
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Queue } from '../model/types.js';
-import type { ChannelHost } from './host.js';
-import type { ReadGrant } from '../../../core/access/grants.js';
-import { within } from '../../../base/within.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Queue } from '../model/types.ts';
+import type { ChannelHost } from './host.ts';
+import type { ReadGrant } from '../../../core/access/grants.ts';
+import { within } from '../../../base/within.ts';
 
 /** How long the end of a consumer, a channel or a connection waits for leaders. A stopping node waits longer, because its work ends with it. */
 const CLEAN_UP_MS = { running: 1_000, stopping: 3_000 } as const;

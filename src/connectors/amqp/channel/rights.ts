@@ -2,10 +2,10 @@
  * What each method needs, of RabbitMQ's permissions and of the access rules. A check throws 403. STOMP, AMQP 1.0, shovels and the
  * management APIs run these same methods.
  */
-import { nothing, type Declaration } from '../../kit/access/declarations.js';
-import type { MethodArgs, MethodName } from '../wire/methods.js';
-import type { AmqpChannel } from './amqp-channel.js';
-import { cleanName, queueName, refuseDefaultExchange, bindingKeyOf } from './checks.js';
+import { nothing, type Declaration } from '../../kit/access/declarations.ts';
+import type { MethodArgs, MethodName } from '../wire/methods.ts';
+import type { AmqpChannel } from './amqp-channel.ts';
+import { cleanName, queueName, refuseDefaultExchange, bindingKeyOf } from './checks.ts';
 import {
   CONFIGURE_TEMPORARY,
   REDECLARE,
@@ -17,11 +17,11 @@ import {
   requireVisible,
   toRedirect,
   PUBLISH_RIGHTS,
-} from '../access/permissions.js';
-import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
-import type { ChannelHost } from './host.js';
-import { belongsToAnother } from './private-queues.js';
-import { decodeString } from '../wire/field-table.js';
+} from '../access/permissions.ts';
+import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.ts';
+import type { ChannelHost } from './host.ts';
+import { belongsToAnother } from './private-queues.ts';
+import { decodeString } from '../wire/field-table.ts';
 
 type Check<N extends MethodName> = (channel: AmqpChannel, args: MethodArgs<N>) => void;
 

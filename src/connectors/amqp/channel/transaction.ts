@@ -1,13 +1,13 @@
-import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
-import type { Holder } from '../../../base/memory/holder.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { AMQP_LIMITS } from '../config.js';
-import type { Queue } from '../model/types.js';
-import type { Content } from '../wire/frame-writer.js';
-import { ReplyError } from '../wire/reply.js';
-import type { SettleHow } from './host.js';
-import type { Unacked } from './unacked.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
+import type { Holder } from '../../../base/memory/holder.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import type { Queue } from '../model/types.ts';
+import type { Content } from '../wire/frame-writer.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { SettleHow } from './host.ts';
+import type { Unacked } from './unacked.ts';
+import type { LeaseToken } from '../../../core/queue-types.ts';
 
 /** An uncommitted publish, with one message for each queue that it was routed to when it was received. */
 export interface HeldPublish {

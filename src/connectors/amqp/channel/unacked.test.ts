@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { SeededIds } from '../../../base/ids.js';
-import { UnackedDeliveries, type Unacked } from './unacked.js';
+import { SeededIds } from '../../../base/ids.ts';
+import { UnackedDeliveries, type Unacked } from './unacked.ts';
 
 it.each([1, 1_000_000])('lists the tags up to a given tag, with gaps of up to %i and rollbacks', (gap) => {
   const random = new SeededIds(gap);

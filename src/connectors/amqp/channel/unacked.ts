@@ -1,9 +1,9 @@
-import { NumberMap } from '../../../base/number-map.js';
-import type { Queue } from '../model/types.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Consumer } from './consuming/consumer.js';
-import type { DeliveredToken } from './host.js';
-import type { OutputPosition } from '../../../base/memory/output-progress.js';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { Queue } from '../model/types.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { Consumer } from './consuming/consumer.ts';
+import type { DeliveredToken } from './host.ts';
+import type { OutputPosition } from '../../../base/memory/output-progress.ts';
 
 /**
  * Up to this many tag numbers per outstanding tag, scanning the range is cheaper than sorting the

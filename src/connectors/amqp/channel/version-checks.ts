@@ -1,17 +1,17 @@
 /** What the chosen version of RabbitMQ refuses, and Polymq accepts unless a strict point is enforced. */
-import type { StrictPoint } from '../../../core/strict/points.js';
-import { refusedPermission } from '../access/permissions.js';
-import { DELAYED_RETRY_KEYS } from '../mapping/delayed-retry.js';
-import { checkTimeoutArgument, integerOf } from '../mapping/queue-arguments.js';
-import { foreignArgument, queueTypeOf } from '../mapping/queue-type.js';
-import type { Exchange, Queue, QueueType } from '../model/types.js';
-import { rulesOf } from '../rabbitmq-versions.js';
-import { AMQP_POINTS } from '../strict-points.js';
-import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
-import { Equivalence } from '../topology/equivalence.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
-import type { ChannelHost } from './host.js';
+import type { StrictPoint } from '../../../core/strict/points.ts';
+import { refusedPermission } from '../access/permissions.ts';
+import { DELAYED_RETRY_KEYS } from '../mapping/delayed-retry.ts';
+import { checkTimeoutArgument, integerOf } from '../mapping/queue-arguments.ts';
+import { foreignArgument, queueTypeOf } from '../mapping/queue-type.ts';
+import type { Exchange, Queue, QueueType } from '../model/types.ts';
+import { rulesOf } from '../rabbitmq-versions.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
+import { isReplyName, REPLY_QUEUE } from '../topology/direct-replies.ts';
+import { Equivalence } from '../topology/equivalence.ts';
+import type { FieldTable } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { ChannelHost } from './host.ts';
 
 type Declared = Pick<Queue, 'name' | 'channel' | 'arguments'>;
 

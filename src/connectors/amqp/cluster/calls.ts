@@ -1,12 +1,12 @@
 // What the AMQP connectors of two nodes ask each other. The previous release makes and answers these calls too, so never change a name or a field.
-import { json, NOTHING } from '../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../core/ports/services.js';
-import type { ResourceAlarm } from '../../../core/queue-types.js';
-import type { ClientFacts, Occupant, Wants } from '../model/clients.js';
-import type { ShovelStatus } from '../model/shovels.js';
-import type { ShovelAction } from '../shovels/running.js';
-import type { BindingRecord } from '../topology/records.js';
-import { CLUSTER_LIMITS } from './limits.js';
+import { json, NOTHING } from '../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../core/ports/services.ts';
+import type { ResourceAlarm } from '../../../core/queue-types.ts';
+import type { ClientFacts, Occupant, Wants } from '../model/clients.ts';
+import type { ShovelStatus } from '../model/shovels.ts';
+import type { ShovelAction } from '../shovels/running.ts';
+import type { BindingRecord } from '../topology/records.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
 
 /** The question and the answer of each call to a node. */
 interface Calls {

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../base/deferred.js';
-import { nextTurn } from '../../../base/turn.js';
-import { BrokerError } from '../../../core/errors.js';
-import { CONTROLLER_FENCE, LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
-import { ClusterLocks } from './locks.js';
+import { deferred } from '../../../base/deferred.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { CONTROLLER_FENCE, LOCAL_PLACEMENT } from '../../../core/ports/placement.ts';
+import { ClusterLocks } from './locks.ts';
 
 it("takes the locks again from the next leader if the former one's fence is refused", async () => {
   const steps: unknown[] = [];

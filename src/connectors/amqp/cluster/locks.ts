@@ -1,8 +1,8 @@
-import { BrokerError } from '../../../core/errors.js';
-import { CONTROLLER_FENCE, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
-import { LeaderPermits } from '../../kit/delivery/leader-permits.js';
-import { NameLocks, type Names, type Locked, type Locks } from '../topology/name-locks.js';
-import { json } from '../../../core/ports/service-codecs.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { CONTROLLER_FENCE, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.ts';
+import { LeaderPermits } from '../../kit/delivery/leader-permits.ts';
+import { NameLocks, type Names, type Locked, type Locks } from '../topology/name-locks.ts';
+import { json } from '../../../core/ports/service-codecs.ts';
 
 /** How many leaders in a row may grant the locks for one change. */
 const GRANTS_MAX = 5;

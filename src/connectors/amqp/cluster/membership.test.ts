@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { Membership } from './membership.js';
+import { Membership } from './membership.ts';
 
 const answerOf = async (isListed: boolean | undefined, failure: string): Promise<Buffer> =>
   isListed === undefined ? Promise.reject(new Error(failure)) : Buffer.from(String(isListed));

@@ -1,11 +1,11 @@
-import { LinkedMap } from '../../../base/linked-map.js';
-import type { Log } from '../../../base/log.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
-import { MEMBERSHIP } from '../topology/sharing.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import { NODE_CALLS } from './calls.js';
-import type { NodeList } from './node-list.js';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.ts';
+import { MEMBERSHIP } from '../topology/sharing.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
+import { NODE_CALLS } from './calls.ts';
+import type { NodeList } from './node-list.ts';
 
 interface MembershipParts {
   readonly nodes: NodeList;

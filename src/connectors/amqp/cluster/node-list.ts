@@ -1,8 +1,8 @@
-import type { Audience } from '../../../core/ports/services.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { PartitionedNode } from '../../kit/cluster-nodes.js';
-import { MEMBERSHIP } from '../topology/sharing.js';
-import { CLUSTER_LIMITS } from './limits.js';
+import type { Audience } from '../../../core/ports/services.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { PartitionedNode } from '../../kit/cluster-nodes.ts';
+import { MEMBERSHIP } from '../topology/sharing.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
 
 /** Reads the list of the nodes that serve AMQP. */
 export class NodeList {

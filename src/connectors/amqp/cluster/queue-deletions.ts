@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { DeletionHold } from '../../../core/ports/deletion-holds.js';
-import { exchangeLock, queueLock } from '../topology/lock-names.js';
-import type { QueueDeletion } from '../topology/topology.js';
-import { consumerCount, type Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import { unanswered, type QueueParts, type QueueUses } from './queue-uses.js';
-import type { DeletionConditions, QueueLifetimes } from '../topology/queue-lifetimes.js';
-import { lastUseOf } from '../topology/idle-queues.js';
-import { changeInParts, CONSUMED, inParts, REDECLARED, type NodeRecord } from '../topology/transient.js';
-import { isDurable } from '../topology/channel-settings.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { DeletionHold } from '../../../core/ports/deletion-holds.ts';
+import { exchangeLock, queueLock } from '../topology/lock-names.ts';
+import type { QueueDeletion } from '../topology/topology.ts';
+import { consumerCount, type Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { unanswered, type QueueParts, type QueueUses } from './queue-uses.ts';
+import type { DeletionConditions, QueueLifetimes } from '../topology/queue-lifetimes.ts';
+import { lastUseOf } from '../topology/idle-queues.ts';
+import { changeInParts, CONSUMED, inParts, REDECLARED, type NodeRecord } from '../topology/transient.ts';
+import { isDurable } from '../topology/channel-settings.ts';
 
 type Where = QueueDeletion['where'];
 

@@ -1,13 +1,13 @@
-import { percentEncode } from '../../../base/percent.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Change } from '../../../core/registry/types.js';
-import type { RemoteUses } from '../channel/cluster-ports.js';
-import { consumerCount, type Binding, type Queue } from '../model/types.js';
-import { exchangeLock, queueLock } from '../topology/lock-names.js';
-import { resourceKey, type QueueRecord } from '../topology/records.js';
-import { ON_ANOTHER_NODE } from '../topology/sharing.js';
-import type { Topology } from '../topology/topology.js';
+import { percentEncode } from '../../../base/percent.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import type { RemoteUses } from '../channel/cluster-ports.ts';
+import { consumerCount, type Binding, type Queue } from '../model/types.ts';
+import { exchangeLock, queueLock } from '../topology/lock-names.ts';
+import { resourceKey, type QueueRecord } from '../topology/records.ts';
+import { ON_ANOTHER_NODE } from '../topology/sharing.ts';
+import type { Topology } from '../topology/topology.ts';
 import {
   changeInParts,
   CONSUMED,
@@ -16,12 +16,12 @@ import {
   REDECLARED,
   TRANSIENT_QUEUES,
   type NodeRecord,
-} from '../topology/transient.js';
-import type { Vhost } from '../topology/vhost.js';
-import { NODE_CALLS, type Use, type UsesQuestion } from './calls.js';
-import type { NodeList } from './node-list.js';
-import type { Retries } from './retries.js';
-import type { Answers } from '../../../core/ports/services.js';
+} from '../topology/transient.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { NODE_CALLS, type Use, type UsesQuestion } from './calls.ts';
+import type { NodeList } from './node-list.ts';
+import type { Retries } from './retries.ts';
+import type { Answers } from '../../../core/ports/services.ts';
 
 type Resource = Binding['destination'];
 

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { passTime } from '../../../../test/support/harness/finish.js';
-import { ManualClock } from '../../../base/clock.js';
-import { PROBE_MS } from '../../../base/unless-lost.js';
-import { REPLY_QUEUE } from '../topology/direct-replies.js';
-import type { Reply } from './calls.js';
-import { RemoteReplies } from './remote-replies.js';
+import { passTime } from '../../../../test/support/harness/finish.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { PROBE_MS } from '../../../base/unless-lost.ts';
+import { REPLY_QUEUE } from '../topology/direct-replies.ts';
+import type { Reply } from './calls.ts';
+import { RemoteReplies } from './remote-replies.ts';
 
 it('sends the waiting replies as soon as a silent node answers again', async () => {
   const clock = new ManualClock();

@@ -1,14 +1,14 @@
-import { LinkedMap } from '../../../base/linked-map.js';
-import { unlessLost } from '../../../base/unless-lost.js';
-import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.js';
-import { DirectReplies, isReplyName, REPLY_QUEUE } from '../topology/direct-replies.js';
-import { AMQP_LIMITS } from '../config.js';
-import { resourceKey } from '../topology/records.js';
-import type { Vhost } from '../topology/vhost.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import type { NodeList } from './node-list.js';
-import { NODE_CALLS, type Reply } from './calls.js';
-import type { SessionServices } from '../channel/host.js';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import { unlessLost } from '../../../base/unless-lost.ts';
+import type { DeliveredContent, ReplyConsumer } from '../topology/direct-replies.ts';
+import { DirectReplies, isReplyName, REPLY_QUEUE } from '../topology/direct-replies.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { resourceKey } from '../topology/records.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
+import type { NodeList } from './node-list.ts';
+import { NODE_CALLS, type Reply } from './calls.ts';
+import type { SessionServices } from '../channel/host.ts';
 
 type Parts = Pick<SessionServices, 'clock' | 'events' | 'topology'>;
 

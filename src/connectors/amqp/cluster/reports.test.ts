@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { nextTurn } from '../../../base/turn.js';
-import type { Report } from './calls.js';
-import { Reports } from './reports.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { Report } from './calls.ts';
+import { Reports } from './reports.ts';
 
 const IDS = ['runner', 'viewer'] as const;
 

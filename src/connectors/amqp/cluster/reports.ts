@@ -1,12 +1,12 @@
-import type { ResourceAlarm } from '../../../core/queue-types.js';
-import type { Occupant } from '../model/clients.js';
-import type { ShovelStatus } from '../model/shovels.js';
-import { resourceKey } from '../topology/records.js';
-import type { NodeReports } from '../channel/cluster-ports.js';
-import type { ConnectionContext } from '../connection/context.js';
-import type { ShovelAction } from '../shovels/running.js';
-import { NODE_CALLS, type Report } from './calls.js';
-import type { NodeList } from './node-list.js';
+import type { ResourceAlarm } from '../../../core/queue-types.ts';
+import type { Occupant } from '../model/clients.ts';
+import type { ShovelStatus } from '../model/shovels.ts';
+import { resourceKey } from '../topology/records.ts';
+import type { NodeReports } from '../channel/cluster-ports.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import type { ShovelAction } from '../shovels/running.ts';
+import { NODE_CALLS, type Report } from './calls.ts';
+import type { NodeList } from './node-list.ts';
 
 export interface ReportsParts extends Pick<ConnectionContext, 'connections' | 'limits'> {
   readonly shovelStatuses: () => Report['shovels'];

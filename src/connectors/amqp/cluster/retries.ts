@@ -1,10 +1,10 @@
 import { setMaxListeners } from 'node:events';
-import type { Log } from '../../../base/log.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { PartitionedNode } from '../../kit/cluster-nodes.js';
-import { pause } from '../../kit/delivery/pause.js';
-import { isTransient, replyErrorOf } from '../errors.js';
-import { CLUSTER_LIMITS } from './limits.js';
+import type { Log } from '../../../base/log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { PartitionedNode } from '../../kit/cluster-nodes.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import { isTransient, replyErrorOf } from '../errors.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
 
 /** Whether a request has lost its locks, its answer or a compare-and-set, or a node has not answered it. */
 export function isInterrupted(caught: unknown): boolean {

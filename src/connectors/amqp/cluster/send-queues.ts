@@ -1,16 +1,16 @@
-import { deferred } from '../../../base/deferred.js';
-import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
-import type { PublishGrant } from '../../../core/access/grants.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
-import type { SendOptions, SendOutcome } from '../../../core/queue-types.js';
-import { AMQP_LIMITS } from '../config.js';
-import type { SendingClient, PartitionedSender } from '../channel/cluster-ports.js';
-import { withoutDeletedStreams } from '../tracing/dropped-copies.js';
-import { CLUSTER_LIMITS } from './limits.js';
-import { isInterrupted, type Retries } from './retries.js';
+import { deferred } from '../../../base/deferred.ts';
+import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.ts';
+import type { PublishGrant } from '../../../core/access/grants.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
+import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.ts';
+import type { SendOptions, SendOutcome } from '../../../core/queue-types.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import type { SendingClient, PartitionedSender } from '../channel/cluster-ports.ts';
+import { withoutDeletedStreams } from '../tracing/dropped-copies.ts';
+import { CLUSTER_LIMITS } from './limits.ts';
+import { isInterrupted, type Retries } from './retries.ts';
 
 /** What one call stores in one partition. */
 class Batch {

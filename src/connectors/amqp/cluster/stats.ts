@@ -1,12 +1,12 @@
-import type { ClientFacts, ListedClient, Wants, Suffice } from '../model/clients.js';
-import { countsOf } from '../model/message-counts.js';
-import { resourceKey } from '../topology/records.js';
-import type { Topology } from '../topology/topology.js';
-import type { SessionServices } from '../channel/host.js';
-import { recount } from '../channel/remote-queue.js';
-import type { RemoteStats } from '../shovels/running.js';
-import { NODE_CALLS, type Counters, type NodeStats } from './calls.js';
-import type { NodeList } from './node-list.js';
+import type { ClientFacts, ListedClient, Wants, Suffice } from '../model/clients.ts';
+import { countsOf } from '../model/message-counts.ts';
+import { resourceKey } from '../topology/records.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { SessionServices } from '../channel/host.ts';
+import { recount } from '../channel/remote-queue.ts';
+import type { RemoteStats } from '../shovels/running.ts';
+import { NODE_CALLS, type Counters, type NodeStats } from './calls.ts';
+import type { NodeList } from './node-list.ts';
 
 type Parts = Pick<SessionServices, 'broker' | 'topology'>;
 

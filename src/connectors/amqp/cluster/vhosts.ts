@@ -1,10 +1,10 @@
-import { percentDecode, percentEncode } from '../../../base/percent.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { Firehose } from '../management/firehose.js';
-import { VHOST_KIND } from '../topology/records.js';
-import type { Vhost } from '../topology/vhost.js';
-import { ReplyError } from '../wire/reply.js';
-import { TRANSIENT_VHOSTS, type TransientVhost } from '../topology/transient.js';
+import { percentDecode, percentEncode } from '../../../base/percent.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { Firehose } from '../management/firehose.ts';
+import { VHOST_KIND } from '../topology/records.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { TRANSIENT_VHOSTS, type TransientVhost } from '../topology/transient.ts';
 
 /** Follows the virtual hosts that other nodes open, trace and delete. Returns the function that stops that. */
 export function followSharedVhosts(context: ConnectionContext): () => void {

@@ -1,12 +1,12 @@
 import type { Socket } from 'node:net';
-import { ANY_ACCESS } from '../../../core/access/resource.js';
-import { clientFor } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import { Vhost } from '../topology/vhost.js';
-import { ReplyError } from '../wire/reply.js';
-import type { ConnectionContext } from './context.js';
-import { QuotaExceeded } from '../../kit/quotas/quota.js';
-import { AMQP_POINTS } from '../strict-points.js';
+import { ANY_ACCESS } from '../../../core/access/resource.ts';
+import { clientFor } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import { Vhost } from '../topology/vhost.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { ConnectionContext } from './context.ts';
+import { QuotaExceeded } from '../../kit/quotas/quota.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
 
 /** Lets a user who has logged in open a virtual host. Throws 530 without the permission, and at a limit on connections. */
 export function admitToVhost(

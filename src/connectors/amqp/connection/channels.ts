@@ -1,20 +1,20 @@
-import { sharedError } from '../../../base/shared-error.js';
-import type { Slice } from '../../../base/slices.js';
-import { AmqpChannel } from '../channel/amqp-channel.js';
-import { type Command, CommandQueue } from '../channel/command-queue.js';
-import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
-import type { ChannelHost } from '../channel/host.js';
-import { deleteUnused } from '../channel/consuming/auto-delete.js';
-import { replyErrorOf, unansweredRefusalOf } from '../errors.js';
-import type { OversizeContent, PublishMethod } from '../wire/command-reader.js';
-import { type Method, type MethodName, shapeOf } from '../wire/methods.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Publisher } from '../publishing/publisher.js';
-import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.js';
-import { describeTooLarge } from '../publishing/too-large.js';
-import { awaitCleanUp } from '../channel/remote-queue.js';
-import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
-import { reportError } from './failures.js';
+import { sharedError } from '../../../base/shared-error.ts';
+import type { Slice } from '../../../base/slices.ts';
+import { AmqpChannel } from '../channel/amqp-channel.ts';
+import { type Command, CommandQueue } from '../channel/command-queue.ts';
+import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.ts';
+import type { ChannelHost } from '../channel/host.ts';
+import { deleteUnused } from '../channel/consuming/auto-delete.ts';
+import { replyErrorOf, unansweredRefusalOf } from '../errors.ts';
+import type { OversizeContent, PublishMethod } from '../wire/command-reader.ts';
+import { type Method, type MethodName, shapeOf } from '../wire/methods.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { Publisher } from '../publishing/publisher.ts';
+import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.ts';
+import { describeTooLarge } from '../publishing/too-large.ts';
+import { awaitCleanUp } from '../channel/remote-queue.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
+import { reportError } from './failures.ts';
 
 export interface ChannelsHost extends ChannelHost, RefusalHost {
   readonly publisher: Publisher;

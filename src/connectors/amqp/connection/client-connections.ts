@@ -1,8 +1,8 @@
-import { peerAddress, type ClientConnection } from '../../../transport/net/client-connection.js';
-import { fieldToJson } from '../mapping/json-headers.js';
-import { ReplyError } from '../wire/reply.js';
-import type { ConnectionContext } from './context.js';
-import { channelsOf } from '../../../transport/net/consumer-connection.js';
+import { peerAddress, type ClientConnection } from '../../../transport/net/client-connection.ts';
+import { fieldToJson } from '../mapping/json-headers.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { ConnectionContext } from './context.ts';
+import { channelsOf } from '../../../transport/net/consumer-connection.ts';
 
 /** The connections that have completed their handshake, for the admin API. */
 export function* clientConnections({ connections }: ConnectionContext): Iterable<ClientConnection> {

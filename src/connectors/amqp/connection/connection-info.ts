@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
-import type { OpenSession } from './open-session.js';
-import type { PauseReason } from '../../../transport/net/connection-input.js';
+import type { OpenSession } from './open-session.ts';
+import type { PauseReason } from '../../../transport/net/connection-input.ts';
 
 /** The two endpoints of a TCP connection. */
 export interface ConnectionEndpoints {

@@ -1,8 +1,8 @@
-import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
-import type { ContentHost } from '../wire/command-reader.js';
-import type { MethodName } from '../wire/methods.js';
-import { ReplyError } from '../wire/reply.js';
-import type { ConnectionInput } from '../../../transport/net/connection-input.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.ts';
+import type { ContentHost } from '../wire/command-reader.ts';
+import type { MethodName } from '../wire/methods.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { ConnectionInput } from '../../../transport/net/connection-input.ts';
 
 /** What the budget needs of a connection. */
 export interface BudgetedLine {

@@ -1,15 +1,15 @@
-import type { Log } from '../../../base/log.js';
-import type { BodyBudget } from '../../../base/body-budget.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import type { TlsSource } from '../../../transport/net/tls-gate.js';
-import type { ReplyError } from '../wire/reply.js';
-import type { ConnectionInfo } from './connection-info.js';
-import type { FlushQueue } from './flush-queue.js';
-import type { PublishScheduler } from './publish-scheduler.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import type { SessionServices } from '../channel/host.js';
-import type { Holder } from '../../../base/memory/holder.js';
-import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
+import type { Log } from '../../../base/log.ts';
+import type { BodyBudget } from '../../../base/body-budget.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import type { TlsSource } from '../../../transport/net/tls-gate.ts';
+import type { ReplyError } from '../wire/reply.ts';
+import type { ConnectionInfo } from './connection-info.ts';
+import type { FlushQueue } from './flush-queue.ts';
+import type { PublishScheduler } from './publish-scheduler.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import type { SessionServices } from '../channel/host.ts';
+import type { Holder } from '../../../base/memory/holder.ts';
+import type { OwnPorts } from '../../../transport/outgoing/own-ports.ts';
 
 /** A connection that has logged in, of AMQP 0-9-1 or of a protocol that is translated to it. */
 export interface OpenConnection {

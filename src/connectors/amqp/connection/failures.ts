@@ -1,14 +1,14 @@
 // Tells the search for problems why a client's connection or channel has ended.
-import type { Holder } from '../../../base/memory/holder.js';
+import type { Holder } from '../../../base/memory/holder.ts';
 import {
   reportConnectionFailure,
   type ConnectionFailure,
-} from '../../../transport/net/connection-failures.js';
-import { isBrokersDoing } from '../../kit/reconnect.js';
-import { InExclusiveUse } from '../channel/consuming/consumer.js';
-import type { ChannelHost } from '../channel/host.js';
-import type { MethodName } from '../wire/methods.js';
-import type { ReplyCode, ReplyError } from '../wire/reply.js';
+} from '../../../transport/net/connection-failures.ts';
+import { isBrokersDoing } from '../../kit/reconnect.ts';
+import { InExclusiveUse } from '../channel/consuming/consumer.ts';
+import type { ChannelHost } from '../channel/host.ts';
+import type { MethodName } from '../wire/methods.ts';
+import type { ReplyCode, ReplyError } from '../wire/reply.ts';
 
 type LoggedIn = Pick<ChannelHost, 'identity' | 'connection'> | undefined;
 

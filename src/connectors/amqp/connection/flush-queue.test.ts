@@ -1,10 +1,10 @@
 import { PassThrough } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { nextTurn } from '../../../base/turn.js';
-import { FlushQueue } from './flush-queue.js';
-import { silentLog } from '../../../base/log.js';
-import { openScope } from '../../../transport/net/connection-scope.js';
-import { allowInternalErrors } from '../../../../test/support/harness/internal-errors.js';
+import { nextTurn } from '../../../base/turn.ts';
+import { FlushQueue } from './flush-queue.ts';
+import { silentLog } from '../../../base/log.ts';
+import { openScope } from '../../../transport/net/connection-scope.ts';
+import { allowInternalErrors } from '../../../../test/support/harness/internal-errors.ts';
 
 allowInternalErrors(/Error: broken/);
 

@@ -1,4 +1,4 @@
-import type { Scope } from '../../../transport/net/connection-scope.js';
+import type { Scope } from '../../../transport/net/connection-scope.ts';
 
 interface Flushable {
   readonly scope: Scope;

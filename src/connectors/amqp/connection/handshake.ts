@@ -1,17 +1,17 @@
-import type { AccessPolicy } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import type { AmqpConfig } from '../config.js';
-import type { ClientCapabilities } from '../channel/host.js';
-import type { Vhost } from '../topology/vhost.js';
-import { type FieldTable, type FieldValue, stringField } from '../wire/field-table.js';
-import type { FrameWriter } from '../wire/frame-writer.js';
-import { FRAME_MIN_SIZE } from '../wire/frames.js';
-import type { Method, MethodArgs } from '../wire/methods.js';
-import { ReplyError } from '../wire/reply.js';
-import { mechanismsFor, readCredentials, refusedLogin } from './sasl.js';
-import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { AMQP_POINTS } from '../strict-points.js';
+import type { AccessPolicy } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import type { AmqpConfig } from '../config.ts';
+import type { ClientCapabilities } from '../channel/host.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { type FieldTable, type FieldValue, stringField } from '../wire/field-table.ts';
+import type { FrameWriter } from '../wire/frame-writer.ts';
+import { FRAME_MIN_SIZE } from '../wire/frames.ts';
+import type { Method, MethodArgs } from '../wire/methods.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { mechanismsFor, readCredentials, refusedLogin } from './sasl.ts';
+import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
 
 export interface HandshakeContext {
   readonly config: AmqpConfig;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { Heartbeat } from './heartbeat.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { Heartbeat } from './heartbeat.ts';
 
 /**
  * A fake connection that records when it sends heartbeats and when it is declared dead, in ms since

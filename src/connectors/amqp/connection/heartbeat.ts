@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import { AMQP_LIMITS } from '../config.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import { AMQP_LIMITS } from '../config.ts';
 
 /** What `Heartbeat` needs of a connection. */
 export interface HeartbeatLine {

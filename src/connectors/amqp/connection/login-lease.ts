@@ -1,6 +1,6 @@
-import type { AccessPolicy } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import type { SessionBase } from './session-base.js';
+import type { AccessPolicy } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import type { SessionBase } from './session-base.ts';
 
 /**
  * Watches the credentials that a client sent last, and calls `onOver` with the reason when they are

@@ -1,10 +1,10 @@
 import type { Duplex } from 'node:stream';
-import type { Consumer } from '../channel/consuming/consumer.js';
-import { AMQP_LIMITS } from '../config.js';
-import { FrameWriter } from '../wire/frame-writer.js';
-import type { FlushQueue } from './flush-queue.js';
-import { writeOutput } from '../../../transport/net/socket-memory.js';
-import { eventsOf, scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
+import type { Consumer } from '../channel/consuming/consumer.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { FrameWriter } from '../wire/frame-writer.ts';
+import type { FlushQueue } from './flush-queue.ts';
+import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { eventsOf, scopeOf, type Scope } from '../../../transport/net/connection-scope.ts';
 
 /**
  * The output side of a connection. All frames of one tick go to the socket in one write, and

@@ -1,9 +1,9 @@
 import { PassThrough } from 'node:stream';
 import { describe, expect, it } from 'vitest';
-import { nextTurn } from '../../../base/turn.js';
-import { AMQP_LIMITS } from '../config.js';
-import { PublishScheduler } from './publish-scheduler.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
+import { nextTurn } from '../../../base/turn.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { PublishScheduler } from './publish-scheduler.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
 
 const TICK_BYTES = AMQP_LIMITS.publishBytesPerTick;
 

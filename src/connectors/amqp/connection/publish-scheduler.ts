@@ -1,6 +1,6 @@
-import { LinkedList } from '../../../base/linked-list.js';
-import type { ConnectionInput } from '../../../transport/net/connection-input.js';
-import { AMQP_LIMITS } from '../config.js';
+import { LinkedList } from '../../../base/linked-list.ts';
+import type { ConnectionInput } from '../../../transport/net/connection-input.ts';
+import { AMQP_LIMITS } from '../config.ts';
 
 /** What the frames of a publish take besides its body and properties, roughly. */
 export const FRAMING_BYTES = 64;

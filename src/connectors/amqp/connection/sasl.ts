@@ -1,7 +1,7 @@
-import type { Credentials } from '../access/access-policy.js';
-import { WireReader } from '../wire/bytes.js';
-import { readEntries } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
+import type { Credentials } from '../access/access-policy.ts';
+import { WireReader } from '../wire/bytes.ts';
+import { readEntries } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
 
 /** Mechanisms offered, in the order of preference; EXTERNAL to peers with a certificate. */
 export function mechanismsFor(certificateName: string | undefined): string {

@@ -1,7 +1,7 @@
-import type { SessionServices } from '../channel/host.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { Traffic } from '../model/message-counts.js';
-import type { Identity } from '../model/clients.js';
+import type { SessionServices } from '../channel/host.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import type { Traffic } from '../model/message-counts.ts';
+import type { Identity } from '../model/clients.ts';
 
 /** A user's session in one virtual host, with or without a connection. */
 export abstract class SessionBase implements SessionServices {

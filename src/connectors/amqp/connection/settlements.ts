@@ -1,8 +1,8 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import { requeue, type Nack } from '../../../core/lease-ends.js';
-import type { ChannelHost, SettledToken, Settling } from '../channel/host.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import { requeue, type Nack } from '../../../core/lease-ends.ts';
+import type { ChannelHost, SettledToken, Settling } from '../channel/host.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 const REMOVALS = ['ack', 'reject'] as const;
 

@@ -1,9 +1,9 @@
-import type { ChannelAddress } from '../../kit/resources/addresses.js';
-import { channelOf, PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
-import { parseAddress } from '../amqp10/addresses.js';
-import type { AmqpConfig } from '../config.js';
-import { TopicTrie } from '../topology/topic-trie.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
+import type { ChannelAddress } from '../../kit/resources/addresses.ts';
+import { channelOf, PREFIX, QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { parseAddress } from '../amqp10/addresses.ts';
+import type { AmqpConfig } from '../config.ts';
+import { TopicTrie } from '../topology/topic-trie.ts';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
 
 const BUILT_IN = /^amq\.(?:direct|fanout|topic|headers|match)$/;
 

@@ -1,23 +1,23 @@
-import { withLongIntegers } from '../../../base/exact-json.js';
-import { ContentError } from '../../../input/files/problem.js';
-import type { ImportedFile, Importer } from '../../kit/importer.js';
-import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
-import { readDefinitions } from '../management/definitions/definitions-file.js';
-import { isPluginType } from '../management/definitions/definitions-import.js';
-import { HttpError } from '../management/http-error.js';
-import { isKnownComponent } from '../management/routes/parameters.js';
-import { importedPolicy } from '../management/routes/policies.js';
-import { UNVERSIONED } from '../rabbitmq-versions.js';
-import { userOf } from '../management/routes/users.js';
-import { tableFromJson } from '../mapping/json-headers.js';
-import { isPluginKey } from '../mapping/policy-definition.js';
-import { checkQueueArguments } from '../mapping/queue-arguments.js';
-import { checkQueueType, isArgumentOf, queueTypeOf } from '../mapping/queue-type.js';
-import { InvalidShovel, planOf } from '../shovels/plan.js';
-import { SHOVEL_COMPONENT } from '../model/shovels.js';
-import { EXCHANGE_TYPES } from '../model/types.js';
-import { ReplyError } from '../wire/reply.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.js';
+import { withLongIntegers } from '../../../base/exact-json.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import type { ImportedFile, Importer } from '../../kit/importer.ts';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.ts';
+import { readDefinitions } from '../management/definitions/definitions-file.ts';
+import { isPluginType } from '../management/definitions/definitions-import.ts';
+import { HttpError } from '../management/http-error.ts';
+import { isKnownComponent } from '../management/routes/parameters.ts';
+import { importedPolicy } from '../management/routes/policies.ts';
+import { UNVERSIONED } from '../rabbitmq-versions.ts';
+import { userOf } from '../management/routes/users.ts';
+import { tableFromJson } from '../mapping/json-headers.ts';
+import { isPluginKey } from '../mapping/policy-definition.ts';
+import { checkQueueArguments } from '../mapping/queue-arguments.ts';
+import { checkQueueType, isArgumentOf, queueTypeOf } from '../mapping/queue-type.ts';
+import { InvalidShovel, planOf } from '../shovels/plan.ts';
+import { SHOVEL_COMPONENT } from '../model/shovels.ts';
+import { EXCHANGE_TYPES } from '../model/types.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.ts';
 
 /** The sections that have no setting of their own and go into `inlineDefinitions`, with the fields that their entries need. */
 const INLINE: Readonly<Record<string, readonly string[]>> = {

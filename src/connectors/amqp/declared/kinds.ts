@@ -1,5 +1,5 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
-import { exchangeTypesOf } from '../model/types.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.ts';
+import { exchangeTypesOf } from '../model/types.ts';
 
 const protocolName = 'AMQP 0-9-1';
 

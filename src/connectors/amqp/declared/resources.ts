@@ -1,8 +1,8 @@
 import { unescape } from 'node:querystring';
-import { percentDecode } from '../../../base/percent.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { KindDescription } from '../../kit/resources/resource-kinds.js';
+import { percentDecode } from '../../../base/percent.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { KindDescription } from '../../kit/resources/resource-kinds.ts';
 import {
   linkTo,
   rejectGroups,
@@ -12,17 +12,17 @@ import {
   type ResourceCollection,
   type ResourceLink,
   type ResourceRouting,
-} from '../../kit/resources/resources.js';
-import { DELAYS_SUFFIX, type AmqpConfig } from '../config.js';
-import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './kinds.js';
-import { fieldToJson, tableToJson } from '../mapping/json-headers.js';
-import { AMQP_FORMAT } from '../mapping/message-format.js';
-import { tagsOfPortable } from '../mapping/neutral-view.js';
-import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
-import { bindingKey, resourceKey } from '../topology/records.js';
-import { delayQueueOf } from '../topology/stream-delays.js';
-import type { Binding, Exchange, Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
+} from '../../kit/resources/resources.ts';
+import { DELAYS_SUFFIX, type AmqpConfig } from '../config.ts';
+import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './kinds.ts';
+import { fieldToJson, tableToJson } from '../mapping/json-headers.ts';
+import { AMQP_FORMAT } from '../mapping/message-format.ts';
+import { tagsOfPortable } from '../mapping/neutral-view.ts';
+import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { bindingKey, resourceKey } from '../topology/records.ts';
+import { delayQueueOf } from '../topology/stream-delays.ts';
+import type { Binding, Exchange, Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
 
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 

@@ -1,13 +1,13 @@
-import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS, type OutgoingMessage, type Tags } from '../../../core/message.js';
-import { attributeTags } from '../../kit/portable/message.js';
-import type { AdminMessage, PublishRequest, SavedFields } from '../../kit/resources/resources.js';
-import { editedProperties, propertyTexts, readable, withHeaderTypes } from '../mapping/edited-properties.js';
-import { headersOf } from '../mapping/event-view.js';
-import { foreignParts } from '../mapping/foreign-message.js';
-import { encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
-import { readPublishProperties } from '../mapping/publish-properties.js';
-import { NO_PROPERTIES } from '../wire/properties.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { NO_TAGS, type OutgoingMessage, type Tags } from '../../../core/message.ts';
+import { attributeTags } from '../../kit/portable/message.ts';
+import type { AdminMessage, PublishRequest, SavedFields } from '../../kit/resources/resources.ts';
+import { editedProperties, propertyTexts, readable, withHeaderTypes } from '../mapping/edited-properties.ts';
+import { headersOf } from '../mapping/event-view.ts';
+import { foreignParts } from '../mapping/foreign-message.ts';
+import { encodeOrigin, encodeRoute } from '../mapping/message-origin.ts';
+import { readPublishProperties } from '../mapping/publish-properties.ts';
+import { NO_PROPERTIES } from '../wire/properties.ts';
 
 const SHORT_STRING_BYTES_MAX = 255;
 

@@ -1,9 +1,9 @@
-import { percentDecode } from '../../../base/percent.js';
-import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
-import type { ConnectorResources } from '../../kit/resources/resources.js';
-import type { RouteEndpoint } from '../../kit/resources/route-endpoints.js';
-import { EVERY_MESSAGE } from '../topology/binding-table.js';
-import type { Topology } from '../topology/topology.js';
+import { percentDecode } from '../../../base/percent.ts';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
+import type { ConnectorResources } from '../../kit/resources/resources.ts';
+import type { RouteEndpoint } from '../../kit/resources/route-endpoints.ts';
+import { EVERY_MESSAGE } from '../topology/binding-table.ts';
+import type { Topology } from '../topology/topology.ts';
 
 /** A route reads an exchange through a queue whose binding takes every message, and publishes to an exchange with its key as the routing key. */
 export function withAmqpRouteEndpoints(
@@ -12,7 +12,7 @@ export function withAmqpRouteEndpoints(
   writer: NonNullable<RouteEndpoint['writer']>,
 ): ConnectorResources {
   const exchanges = resources.collections.find(({ kind }) => kind === 'amqp-exchange');
-  const reader = async () => (await import('../portable/read.js')).readPortable;
+  const reader = async () => (await import('../portable/read.ts')).readPortable;
   return withRouteEndpoints(resources, {
     'amqp-queue': { reader, writer },
     'amqp-exchange': {

@@ -1,20 +1,20 @@
 import { unescape } from 'node:querystring';
-import type { Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { StoredData } from '../../kit/descriptor.js';
-import { notRunning } from '../../kit/resources/resource-manager.js';
-import { withOperations } from '../../kit/resources/resources.js';
-import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from '../config.js';
-import { ORIGIN_PROTOCOL } from '../mapping/message-origin.js';
-import { AMQP_TRANSLATOR } from '../mapping/message-groups.js';
-import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.js';
-import { amqpResources, appendToStream } from './resources.js';
-import { withShovels } from '../shovels/resources.js';
-import { deadLetterRouter } from '../topology/dead-letter-router.js';
-import { Topology } from '../topology/topology.js';
-import { readAddress } from './addresses.js';
-import type { StompConfig } from '../stomp/config.js';
-import { spreadsByDefault } from '../../../core/ports/placement.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { StoredData } from '../../kit/descriptor.ts';
+import { notRunning } from '../../kit/resources/resource-manager.ts';
+import { withOperations } from '../../kit/resources/resources.ts';
+import { type AmqpConfig, DELAYS_SUFFIX, spreadsVhost } from '../config.ts';
+import { ORIGIN_PROTOCOL } from '../mapping/message-origin.ts';
+import { AMQP_TRANSLATOR } from '../mapping/message-groups.ts';
+import { PREFIX, QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { amqpResources, appendToStream } from './resources.ts';
+import { withShovels } from '../shovels/resources.ts';
+import { deadLetterRouter } from '../topology/dead-letter-router.ts';
+import { Topology } from '../topology/topology.ts';
+import { readAddress } from './addresses.ts';
+import type { StompConfig } from '../stomp/config.ts';
+import { spreadsByDefault } from '../../../core/ports/placement.ts';
 
 /** No client uses these queues, so they need no time. */
 const STOPPED_CLOCK: Clock = { now: () => 0, after: () => ({ cancel: () => undefined }) };

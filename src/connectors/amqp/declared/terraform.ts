@@ -1,12 +1,12 @@
-import { keepNumberText, withLongIntegers } from '../../../base/exact-json.js';
-import { tryJson } from '../../../input/files/json.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { filled } from '../../kit/importer.js';
-import { notKnown } from '../../kit/not-known.js';
-import type { TerraformBlock, TerraformMapping, TerraformResource } from '../../kit/terraform.js';
-import { convertDefinitions } from './importer.js';
+import { keepNumberText, withLongIntegers } from '../../../base/exact-json.ts';
+import { tryJson } from '../../../input/files/json.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { filled } from '../../kit/importer.ts';
+import { notKnown } from '../../kit/not-known.ts';
+import type { TerraformBlock, TerraformMapping, TerraformResource } from '../../kit/terraform.ts';
+import { convertDefinitions } from './importer.ts';
 
 /** The provider keeps every value of a map as text. These arguments and policy keys are names, whatever they look like. */
 const TEXT_KEY = /exchange$|routing-key$|^hash-/;

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { BrokerError, type ErrorKind } from '../../../core/errors.js';
-import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.js';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import { declarationsIn, resourceSteps } from '../../kit/resources/declarations.js';
+import { BrokerError, type ErrorKind } from '../../../core/errors.ts';
+import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.ts';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import { declarationsIn, resourceSteps } from '../../kit/resources/declarations.ts';
 import {
   publishEach,
   rejectGroups,
@@ -16,30 +16,30 @@ import {
   type Resource,
   type ResourceOperations,
   type Destination,
-} from '../../kit/resources/resources.js';
-import { FREE_ACCESS, rulesOnly } from '../access/access-policy.js';
-import type { AmqpConfig } from '../config.js';
-import type { QueueDeleteArgs } from '../channel/operations/queue-delete.js';
-import { InProcessClient } from '../management/in-process-client.js';
-import { readable } from '../mapping/edited-properties.js';
-import { METADATA_HEADER } from '../mapping/foreign-message.js';
-import { tableFromJson, tableToJson } from '../mapping/json-headers.js';
-import { amqpResources, appendToStream } from './resources.js';
-import { withShovels } from '../shovels/resources.js';
-import { bindingKey, resourceKey } from '../topology/records.js';
-import { type Binding, routingTypeOf, type Exchange, type Queue } from '../model/types.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
-import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.js';
-import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.js';
-import { withAmqpRouteEndpoints } from './route-endpoints.js';
-import type { AdminContext } from '../shovels/running.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import { keysOf } from '../mapping/publish-properties.js';
-import { PublishRouter } from '../publishing/router.js';
-import { encodeRoute } from '../mapping/message-origin.js';
-import { encodeProperties, type Properties } from '../wire/properties.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+} from '../../kit/resources/resources.ts';
+import { FREE_ACCESS, rulesOnly } from '../access/access-policy.ts';
+import type { AmqpConfig } from '../config.ts';
+import type { QueueDeleteArgs } from '../channel/operations/queue-delete.ts';
+import { InProcessClient } from '../management/in-process-client.ts';
+import { readable } from '../mapping/edited-properties.ts';
+import { METADATA_HEADER } from '../mapping/foreign-message.ts';
+import { tableFromJson, tableToJson } from '../mapping/json-headers.ts';
+import { amqpResources, appendToStream } from './resources.ts';
+import { withShovels } from '../shovels/resources.ts';
+import { bindingKey, resourceKey } from '../topology/records.ts';
+import { type Binding, routingTypeOf, type Exchange, type Queue } from '../model/types.ts';
+import type { FieldTable } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { hasOwnProperties, propertyListOf, restoreToQueue } from './restore.ts';
+import { bindingDefinition, exchangeDefinition, queueDefinition } from '../schema.ts';
+import { withAmqpRouteEndpoints } from './route-endpoints.ts';
+import type { AdminContext } from '../shovels/running.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import { keysOf } from '../mapping/publish-properties.ts';
+import { PublishRouter } from '../publishing/router.ts';
+import { encodeRoute } from '../mapping/message-origin.ts';
+import { encodeProperties, type Properties } from '../wire/properties.ts';
+import { NO_HOST } from '../../../core/access/resource.ts';
 
 type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
@@ -85,7 +85,7 @@ export function runningResources(
   });
   return withShovels(
     withAmqpRouteEndpoints(running, context.topology, async (request) => {
-      const { portableWriter } = await import('../portable/write.js');
+      const { portableWriter } = await import('../portable/write.ts');
       return portableWriter(await clientOf(context, request, vhostOf(request.resource)), request);
     }),
     context.broker.registry,

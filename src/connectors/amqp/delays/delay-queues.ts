@@ -1,16 +1,16 @@
-import { DELAYS_SUFFIX } from '../config.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { Supervisor, type SupervisorParts } from '../../kit/delivery/supervisor.js';
-import type { DueContext, routeWhenDue } from './due-messages.js';
-import { PREFIX } from '../mapping/queue-channel.js';
-import { NameLocks } from '../topology/name-locks.js';
-import type { Delays } from '../channel/host.js';
-import { internalQueue, isDelayed, type Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { isEmpty } from '../../../core/queue-state.js';
+import { DELAYS_SUFFIX } from '../config.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { Supervisor, type SupervisorParts } from '../../kit/delivery/supervisor.ts';
+import type { DueContext, routeWhenDue } from './due-messages.ts';
+import { PREFIX } from '../mapping/queue-channel.ts';
+import { NameLocks } from '../topology/name-locks.ts';
+import type { Delays } from '../channel/host.ts';
+import { internalQueue, isDelayed, type Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import { isEmpty } from '../../../core/queue-state.ts';
 
 const NAME = DELAYS_SUFFIX.slice(1);
 
@@ -49,7 +49,7 @@ export class DelayQueues implements Delays {
       find: (name) => this.#needed.get(name),
       watch: () => [],
       placeOf: () => ON_CONTROLLER,
-      prepare: async () => (code = await import('./due-messages.js')),
+      prepare: async () => (code = await import('./due-messages.ts')),
       start: ({ vhost, queues: [{ channel }] }) =>
         code?.routeWhenDue(context, {
           vhost,

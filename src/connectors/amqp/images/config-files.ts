@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Environment } from '../../../input/files/variables.js';
+import type { Environment } from '../../../input/files/variables.ts';
 
 /** A larger file is no configuration of RabbitMQ, and is not read. */
 const FILE_BYTES_MAX = 1024 * 1024;

@@ -1,6 +1,6 @@
-import type { Environment } from '../../../input/files/variables.js';
-import type { ForeignValue } from '../../kit/foreign-settings.js';
-import type { ConfigEntry } from './config-files.js';
+import type { Environment } from '../../../input/files/variables.ts';
+import type { ForeignValue } from '../../kit/foreign-settings.ts';
+import type { ConfigEntry } from './config-files.ts';
 
 /** RabbitMQ's settings by their names in `rabbitmq.conf`, and what has been made of them so far. */
 export class Entries {

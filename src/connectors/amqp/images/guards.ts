@@ -1,8 +1,8 @@
 /** RabbitMQ's settings that guard a port. Each takes effect, or its port stays closed. */
-import { readPemFile } from '../../../input/files/read-file.js';
-import type { ConfigEntry } from './config-files.js';
-import type { Entries } from './entries.js';
-import { tlsFilesProblem } from '../../../input/files/key-pair.js';
+import { readPemFile } from '../../../input/files/read-file.ts';
+import type { ConfigEntry } from './config-files.ts';
+import type { Entries } from './entries.ts';
+import { tlsFilesProblem } from '../../../input/files/key-pair.ts';
 
 type Given = (key: string) => string;
 

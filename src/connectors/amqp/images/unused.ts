@@ -1,4 +1,4 @@
-import type { Entries } from './entries.js';
+import type { Entries } from './entries.ts';
 
 const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})(\\.|$)`);
 

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
-import { asBoolean } from '../../../input/files/scalars.js';
-import type { Environment } from '../../../input/files/variables.js';
-import { isLoopbackHost } from '../../../transport/net/loopback.js';
-import type { ForeignReader } from '../../kit/foreign-settings.js';
-import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.js';
-import { Entries } from './entries.js';
-import { MQTT_EXCHANGE, readGuards } from './guards.js';
-import { warnOfUnused } from './unused.js';
+import { asBoolean } from '../../../input/files/scalars.ts';
+import type { Environment } from '../../../input/files/variables.ts';
+import { isLoopbackHost } from '../../../transport/net/loopback.ts';
+import type { ForeignReader } from '../../kit/foreign-settings.ts';
+import { erlangEntries, readConfigFiles, readPlugins, type ConfigEntry } from './config-files.ts';
+import { Entries } from './entries.ts';
+import { MQTT_EXCHANGE, readGuards } from './guards.ts';
+import { warnOfUnused } from './unused.ts';
 
 const DEFINITIONS = 'connectors.amqp.definitionsFile';
 const PORT = 'connectors.amqp.port';

@@ -1,16 +1,16 @@
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
-import { Listing } from './views/lists.js';
-import { clientFor } from '../access/access-policy.js';
-import { inSlices, runInSlices } from '../../../base/slices.js';
-import { BrokerError } from '../../../core/errors.js';
-import { countRequestBodies } from '../../../transport/api/body-budget.js';
-import { createFastify } from '../../../transport/api/fastify.js';
-import { allRoutes } from './routes/index.js';
-import type { Api } from './api.js';
-import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.js';
-import { parseBody } from './json-input.js';
-import type { ApiAnswer, ApiCall, Route } from './routes/route.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { Listing } from './views/lists.ts';
+import { clientFor } from '../access/access-policy.ts';
+import { inSlices, runInSlices } from '../../../base/slices.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { countRequestBodies } from '../../../transport/api/body-budget.ts';
+import { createFastify } from '../../../transport/api/fastify.ts';
+import { allRoutes } from './routes/index.ts';
+import type { Api } from './api.ts';
+import { badRequest, HttpError, httpErrorOf, notAuthorised, notFound } from './http-error.ts';
+import { parseBody } from './json-input.ts';
+import type { ApiAnswer, ApiCall, Route } from './routes/route.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
 
 /** Definitions files and messages come as one body. */
 const BODY_BYTES_MAX = 128 * 1024 * 1024;

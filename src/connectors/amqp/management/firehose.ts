@@ -1,15 +1,15 @@
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { Identity } from '../model/clients.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { decodeRoute, encodeOrigin, encodeRoute } from '../mapping/message-origin.js';
-import { withEncodedValue } from '../mapping/value-bodies.js';
-import type { Queue, TracedChannel, TracedMessage, Tracer } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import { stringField, type FieldValue } from '../wire/field-table.js';
-import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.js';
-import { propertiesToJson } from './views/message-properties.js';
-import { connectionName, NODE } from './views/views.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Identity } from '../model/clients.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { decodeRoute, encodeOrigin, encodeRoute } from '../mapping/message-origin.ts';
+import { withEncodedValue } from '../mapping/value-bodies.ts';
+import type { Queue, TracedChannel, TracedMessage, Tracer } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { stringField, type FieldValue } from '../wire/field-table.ts';
+import { decodeProperties, encodeProperties, type Properties } from '../wire/properties.ts';
+import { propertiesToJson } from './views/message-properties.ts';
+import { connectionName, NODE } from './views/views.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 
 const TRACE_EXCHANGE = 'amq.rabbitmq.trace';
 const ROUTING_KEY_BYTES_MAX = 255;

@@ -1,4 +1,4 @@
-import { replyErrorOf } from '../errors.js';
+import { replyErrorOf } from '../errors.ts';
 
 /** An error response: its status, and the `error` and `reason` fields of RabbitMQ's body. */
 export class HttpError extends Error {

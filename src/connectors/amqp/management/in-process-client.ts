@@ -1,24 +1,24 @@
-import { Holder } from '../../../base/memory/holder.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
-import type { Identity } from '../model/clients.js';
-import { AmqpChannel } from '../channel/amqp-channel.js';
-import { Confirms } from '../channel/confirms.js';
-import { operationOf, runSettled } from '../channel/dispatch.js';
-import type { ChannelHost, ClientCapabilities, SessionServices, Settling } from '../channel/host.js';
-import { HeldBytes } from '../channel/transaction.js';
-import { isTransient, replyErrorOf } from '../errors.js';
-import { Publisher, type PublisherHost } from '../publishing/publisher.js';
-import { encodeRoute } from '../mapping/message-origin.js';
-import type { Vhost } from '../topology/vhost.js';
-import { FrameWriter, type Content } from '../wire/frame-writer.js';
-import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
-import { type Properties, encodeProperties } from '../wire/properties.js';
-import type { ReplyError } from '../wire/reply.js';
-import type { Queue } from '../model/types.js';
-import { SessionBase } from '../connection/session-base.js';
-import type { Log } from '../../../base/log.js';
-import type { Removal } from '../../../transport/publishes/publish-ledger.js';
-import { unansweredRefusalOf } from '../errors.js';
+import { Holder } from '../../../base/memory/holder.ts';
+import type { LeaseToken } from '../../../core/queue-types.ts';
+import type { Identity } from '../model/clients.ts';
+import { AmqpChannel } from '../channel/amqp-channel.ts';
+import { Confirms } from '../channel/confirms.ts';
+import { operationOf, runSettled } from '../channel/dispatch.ts';
+import type { ChannelHost, ClientCapabilities, SessionServices, Settling } from '../channel/host.ts';
+import { HeldBytes } from '../channel/transaction.ts';
+import { isTransient, replyErrorOf } from '../errors.ts';
+import { Publisher, type PublisherHost } from '../publishing/publisher.ts';
+import { encodeRoute } from '../mapping/message-origin.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { FrameWriter, type Content } from '../wire/frame-writer.ts';
+import type { Method, MethodArgs, MethodName } from '../wire/methods.ts';
+import { type Properties, encodeProperties } from '../wire/properties.ts';
+import type { ReplyError } from '../wire/reply.ts';
+import type { Queue } from '../model/types.ts';
+import { SessionBase } from '../connection/session-base.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Removal } from '../../../transport/publishes/publish-ledger.ts';
+import { unansweredRefusalOf } from '../errors.ts';
 
 const NO_CAPABILITIES: ClientCapabilities = {
   consumerCancelNotify: false,

@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { parseExactJson } from '../../../base/exact-json.js';
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.js';
-import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
-import { isObject, tryParseJson } from '../../../base/json.js';
-import { readShape, type Table } from '../../../input/schemas/read.js';
-import { tableFromJson } from '../mapping/json-headers.js';
-import { badRequest } from './http-error.js';
+import { parseExactJson } from '../../../base/exact-json.ts';
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../base/json-depth.ts';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.ts';
+import { isObject, tryParseJson } from '../../../base/json.ts';
+import { readShape, type Table } from '../../../input/schemas/read.ts';
+import { tableFromJson } from '../mapping/json-headers.ts';
+import { badRequest } from './http-error.ts';
 
 /** A request describes one thing. Definitions files have limits of their own. */
 const JSON_LIMITS: JsonLimits = { valuesMax: 10_000, containersMax: 10_000 };

@@ -1,13 +1,13 @@
-import type { Identity } from '../model/clients.js';
-import type { PermissionRecord, UserRecord } from '../access/local-access.js';
-import { DEFAULT_HASHING, hashPassword } from '../access/password.js';
-import type { VhostRecord } from '../topology/records.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { Api } from './api.js';
-import type { ApiCall } from './routes/route.js';
-import { badRequest, notAuthorised, notFound } from './http-error.js';
-import { clientFor } from '../access/access-policy.js';
-import { isImported, WHOLE_BROKER } from '../access/imported-users.js';
+import type { Identity } from '../model/clients.ts';
+import type { PermissionRecord, UserRecord } from '../access/local-access.ts';
+import { DEFAULT_HASHING, hashPassword } from '../access/password.ts';
+import type { VhostRecord } from '../topology/records.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import type { Api } from './api.ts';
+import type { ApiCall } from './routes/route.ts';
+import { badRequest, notAuthorised, notFound } from './http-error.ts';
+import { clientFor } from '../access/access-policy.ts';
+import { isImported, WHOLE_BROKER } from '../access/imported-users.ts';
 
 export const SALT_BYTES = 4;
 

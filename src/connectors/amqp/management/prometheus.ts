@@ -1,15 +1,15 @@
 /** The metrics of RabbitMQ's Prometheus plug-in that have a meaning here. As there, each node reports its own clients and the queues that it leads. */
-import type { MetricSample } from '../../../base/duration-histogram.js';
-import { inSlices } from '../../../base/slices.js';
-import { within } from '../../../base/within.js';
-import type { MetricFamily } from '../../kit/connector.js';
-import { AMQP_LIMITS } from '../config.js';
-import type { AdminContext } from '../shovels/running.js';
-import type { MessageCounts, Traffic } from '../model/message-counts.js';
-import { consumerCount, type Queue } from '../model/types.js';
-import { clusterNameOf } from '../topology/cluster-name.js';
-import { nodeUsage, type NodeFacts } from './views/node.js';
-import { queueStats } from './views/stats.js';
+import type { MetricSample } from '../../../base/duration-histogram.ts';
+import { inSlices } from '../../../base/slices.ts';
+import { within } from '../../../base/within.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import type { AdminContext } from '../shovels/running.ts';
+import type { MessageCounts, Traffic } from '../model/message-counts.ts';
+import { consumerCount, type Queue } from '../model/types.ts';
+import { clusterNameOf } from '../topology/cluster-name.ts';
+import { nodeUsage, type NodeFacts } from './views/node.ts';
+import { queueStats } from './views/stats.ts';
 
 /** A scrape waits this long for the consumers and counts of other nodes, and then uses the last known ones. */
 const OTHER_NODES_MS_MAX = 1_000;

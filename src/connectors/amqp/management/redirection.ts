@@ -1,10 +1,10 @@
-import { type AccessPolicy, rulesOnly, permissionOf } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import { requireAnyQueue, requirePermission } from '../access/permissions.js';
-import type { ChannelHost } from '../channel/host.js';
-import { type Policy, PolicySet } from '../topology/policy-set.js';
-import type { Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
+import { type AccessPolicy, rulesOnly, permissionOf } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import { requireAnyQueue, requirePermission } from '../access/permissions.ts';
+import type { ChannelHost } from '../channel/host.ts';
+import { type Policy, PolicySet } from '../topology/policy-set.ts';
+import type { Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
 
 type Caller = Pick<ChannelHost, 'access' | 'identity' | 'vhost'>;
 

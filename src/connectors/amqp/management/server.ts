@@ -1,9 +1,9 @@
 import { unescape } from 'node:querystring';
-import { ApiConnections, lazyApp } from '../../../transport/api/listener.js';
-import type { GetKind } from '../../../transport/browser-guard/guard.js';
-import type { Api } from './api.js';
+import { ApiConnections, lazyApp } from '../../../transport/api/listener.ts';
+import type { GetKind } from '../../../transport/browser-guard/guard.ts';
+import type { Api } from './api.ts';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { isSecure } from '../../../transport/net/tls-gate.js';
+import { isSecure } from '../../../transport/net/tls-gate.ts';
 
 /** Serves RabbitMQ's management API. */
 export function managementConnections(
@@ -14,7 +14,7 @@ export function managementConnections(
 ): ApiConnections {
   const { log, browserOrigins, ownPorts } = api.context;
   const options = { host, log, browserOrigins, ownPorts, kindOfGet, finishesRequests: true };
-  const serveApi = lazyApp(log, async () => (await import('./app.js')).managementApp(api));
+  const serveApi = lazyApp(log, async () => (await import('./app.ts')).managementApp(api));
   return new ApiConnections(options, (request, response) => {
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     if (isRead && isHomePage(request.url ?? '')) sendHomePage(request, response, consolePort?.());

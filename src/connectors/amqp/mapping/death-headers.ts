@@ -1,9 +1,9 @@
-import type { DeadLetterReason } from '../../../core/queue-types.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { EMPTY_TABLE, stringField, decodeString } from '../wire/field-table.js';
-import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import type { MessageParts } from './message-origin.js';
+import type { DeadLetterReason } from '../../../core/queue-types.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { EMPTY_TABLE, stringField, decodeString } from '../wire/field-table.ts';
+import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.ts';
+import { decodeProperties, encodeProperties } from '../wire/properties.ts';
+import type { MessageParts } from './message-origin.ts';
 
 /** RabbitMQ's words for why a message was dead-lettered. */
 export const DEATH_REASONS: Readonly<Record<DeadLetterReason, string>> = {

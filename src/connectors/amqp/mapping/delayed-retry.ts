@@ -1,6 +1,6 @@
 /** The delayed retries of quorum queues in RabbitMQ 4.3. */
-import type { Queue } from '../model/types.js';
-import { DURATION_MS_MAX, integerOf } from './queue-arguments.js';
+import type { Queue } from '../model/types.ts';
+import { DURATION_MS_MAX, integerOf } from './queue-arguments.ts';
 
 export const DELAYED_RETRY_TYPES: readonly string[] = ['all', 'failed', 'returned', 'disabled'];
 export const DELAYED_RETRY_KEYS: readonly string[] = [

@@ -1,12 +1,12 @@
-import type { Delivery } from '../../../core/queue-types.js';
-import type { Queue } from '../model/types.js';
-import { withFittingDeaths } from './death-headers.js';
-import { withIntegerHeader } from './extra-header.js';
-import { foreignParts } from './foreign-message.js';
-import { type MessageParts, partsOf } from './message-origin.js';
-import { countsOnlyFailures } from './requeues.js';
-import { PREFIX } from './queue-channel.js';
-import type { AmqpConfig } from '../config.js';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { Queue } from '../model/types.ts';
+import { withFittingDeaths } from './death-headers.ts';
+import { withIntegerHeader } from './extra-header.ts';
+import { foreignParts } from './foreign-message.ts';
+import { type MessageParts, partsOf } from './message-origin.ts';
+import { countsOnlyFailures } from './requeues.ts';
+import { PREFIX } from './queue-channel.ts';
+import type { AmqpConfig } from '../config.ts';
 
 /**
  * The exchange, routing key and properties of a delivery, in a content header of at most `frameMax` bytes. With `countsFirst`, a quorum queue

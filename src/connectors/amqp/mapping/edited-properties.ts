@@ -1,12 +1,12 @@
-import { parseExactJson } from '../../../base/exact-json.js';
-import { invalidArgument } from '../../../core/errors.js';
-import type { Tags } from '../../../core/message.js';
-import { formerName } from '../../kit/resources/message-format.js';
-import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
-import { decodeProperties, encodeProperties, PROPERTY_ORDER, type Properties } from '../wire/properties.js';
-import { headersOf } from './event-view.js';
-import { HEADER_TYPES, headerTypeOf } from './header-types.js';
-import { fieldToJson, tableFromJson } from './json-headers.js';
+import { parseExactJson } from '../../../base/exact-json.ts';
+import { invalidArgument } from '../../../core/errors.ts';
+import type { Tags } from '../../../core/message.ts';
+import { formerName } from '../../kit/resources/message-format.ts';
+import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.ts';
+import { decodeProperties, encodeProperties, PROPERTY_ORDER, type Properties } from '../wire/properties.ts';
+import { headersOf } from './event-view.ts';
+import { HEADER_TYPES, headerTypeOf } from './header-types.ts';
+import { fieldToJson, tableFromJson } from './json-headers.ts';
 
 /** Longest name of a header, and longest text of a property. */
 const SHORT_STRING_BYTES_MAX = 255;

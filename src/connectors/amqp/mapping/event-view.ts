@@ -1,20 +1,20 @@
 import { unescape } from 'node:querystring';
-import { DELAYS_SUFFIX } from '../config.js';
-import type { Tags } from '../../../core/message.js';
+import { DELAYS_SUFFIX } from '../config.ts';
+import type { Tags } from '../../../core/message.ts';
 import {
   PLAIN_VIEW,
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
   type ContentDetails,
-} from '../../../core/ports/observer.js';
-import { decodeProperties } from '../wire/properties.js';
-import { foreignParts } from './foreign-message.js';
-import { formatField } from './json-headers.js';
-import { decodeRoute, partsOf } from './message-origin.js';
-import { propertiesByName } from './neutral-view.js';
-import { LazyContent } from '../../../core/ports/lazy-content.js';
-import { ByteReader, type ByteWriter } from '../../../base/bytes.js';
+} from '../../../core/ports/observer.ts';
+import { decodeProperties } from '../wire/properties.ts';
+import { foreignParts } from './foreign-message.ts';
+import { formatField } from './json-headers.ts';
+import { decodeRoute, partsOf } from './message-origin.ts';
+import { propertiesByName } from './neutral-view.ts';
+import { LazyContent } from '../../../core/ports/lazy-content.ts';
+import { ByteReader, type ByteWriter } from '../../../base/bytes.ts';
 
 /** Ends the name of the queue that belongs to a stream. No queue of a client has it: a colon is refused or encoded. */
 export const DELAY_QUEUE_SUFFIX = ':delayed';

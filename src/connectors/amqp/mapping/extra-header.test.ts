@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { stringField } from '../wire/field-table.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import type { Properties } from '../wire/properties.js';
-import { withIntegerHeader } from './extra-header.js';
+import { stringField } from '../wire/field-table.ts';
+import { decodeProperties, encodeProperties } from '../wire/properties.ts';
+import type { Properties } from '../wire/properties.ts';
+import { withIntegerHeader } from './extra-header.ts';
 
 const SEED = 20_261_130;
 const FRAME_MAX = 131_072;

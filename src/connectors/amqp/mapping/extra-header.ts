@@ -1,5 +1,5 @@
-import { FRAME_OVERHEAD, CONTENT_HEADER_FIXED_BYTES } from '../wire/frames.js';
-import type { MessageParts } from './message-origin.js';
+import { FRAME_OVERHEAD, CONTENT_HEADER_FIXED_BYTES } from '../wire/frames.ts';
+import type { MessageParts } from './message-origin.ts';
 
 const FLAG_CONTENT_TYPE = 0x80;
 const FLAG_CONTENT_ENCODING = 0x40;

@@ -1,9 +1,9 @@
-import type { StoredMessage } from '../../../core/message.js';
-import { encodeTable, stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
-import { encodeProperties, type Properties } from '../wire/properties.js';
-import { headersFromMetadata } from './json-headers.js';
-import { encodeRoute, type MessageParts } from './message-origin.js';
-import { EXCHANGE_TAG, PROPERTY_TAGS, ROUTING_KEY_TAG } from './neutral-view.js';
+import type { StoredMessage } from '../../../core/message.ts';
+import { encodeTable, stringField, type FieldTable, type FieldValue } from '../wire/field-table.ts';
+import { encodeProperties, type Properties } from '../wire/properties.ts';
+import { headersFromMetadata } from './json-headers.ts';
+import { encodeRoute, type MessageParts } from './message-origin.ts';
+import { EXCHANGE_TAG, PROPERTY_TAGS, ROUTING_KEY_TAG } from './neutral-view.ts';
 
 /** Header that carries the metadata of messages from other protocols. */
 export const METADATA_HEADER = 'x-kubemq-metadata';

@@ -1,4 +1,4 @@
-import type { FieldValue } from '../wire/field-table.js';
+import type { FieldValue } from '../wire/field-table.ts';
 
 /** The types of headers as the admin API names them, with their wire tags. The default comes first. */
 export const HEADER_TYPES: ReadonlyMap<string, FieldValue['tag']> = new Map([

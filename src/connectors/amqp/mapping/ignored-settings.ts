@@ -1,10 +1,10 @@
-import type { Log, LogFields } from '../../../base/log.js';
-import { RABBITMQ_VERSIONS, type RabbitMqVersion } from '../rabbitmq-versions.js';
-import type { Queue } from '../model/types.js';
-import { fieldToJson } from './json-headers.js';
-import { GROUP_POLICY_KEYS } from './message-groups.js';
-import { isAtLeastOnce } from './queue-arguments.js';
-import { DELAYED_RETRY_KEYS, delayedRetryOf } from './delayed-retry.js';
+import type { Log, LogFields } from '../../../base/log.ts';
+import { RABBITMQ_VERSIONS, type RabbitMqVersion } from '../rabbitmq-versions.ts';
+import type { Queue } from '../model/types.ts';
+import { fieldToJson } from './json-headers.ts';
+import { GROUP_POLICY_KEYS } from './message-groups.ts';
+import { isAtLeastOnce } from './queue-arguments.ts';
+import { DELAYED_RETRY_KEYS, delayedRetryOf } from './delayed-retry.ts';
 
 const BOUNDS_AND_DEAD_LETTERS = [
   'consumer-timeout',

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { readBodyObject } from '../../../base/body-json.js';
-import { longIntegerAt, parseExactJson } from '../../../base/exact-json.js';
-import { isObject } from '../../../base/json.js';
-import { EMPTY_TABLE, stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import { longIntegerAt, parseExactJson } from '../../../base/exact-json.ts';
+import { isObject } from '../../../base/json.ts';
+import { EMPTY_TABLE, stringField, type FieldTable, type FieldValue } from '../wire/field-table.ts';
 
 /** The key of the JSON envelope that carries AMQP headers in the metadata of a native message. */
 const ENVELOPE_KEY = 'amqp_headers';

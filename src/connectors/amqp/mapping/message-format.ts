@@ -1,6 +1,6 @@
-import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { StoredMessage } from '../../../core/message.js';
+import type { BrowsedMessage, Replacement } from '../../../core/browse-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { StoredMessage } from '../../../core/message.ts';
 import {
   changesOf,
   deadLetterOf,
@@ -11,14 +11,14 @@ import {
   type MessageFormat,
   type QueuePlace,
   type Redrive,
-} from '../../kit/resources/message-format.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import { countOf, DEATH_REASONS, deathsOf, readDeathField, type DeathEntry } from './death-headers.js';
-import { editedProperties, propertyTexts, readable } from './edited-properties.js';
-import { AMQP_VIEW, headersOf } from './event-view.js';
-import { foreignParts, METADATA_HEADER } from './foreign-message.js';
-import { headerTypeOf } from './header-types.js';
-import { headersFromMetadata } from './json-headers.js';
+} from '../../kit/resources/message-format.ts';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
+import { countOf, DEATH_REASONS, deathsOf, readDeathField, type DeathEntry } from './death-headers.ts';
+import { editedProperties, propertyTexts, readable } from './edited-properties.ts';
+import { AMQP_VIEW, headersOf } from './event-view.ts';
+import { foreignParts, METADATA_HEADER } from './foreign-message.ts';
+import { headerTypeOf } from './header-types.ts';
+import { headersFromMetadata } from './json-headers.ts';
 import {
   decodeRoute,
   encodeOrigin,
@@ -26,9 +26,9 @@ import {
   ORIGIN_PROTOCOL,
   partsOf,
   withSections,
-} from './message-origin.js';
-import { groupKeyOf } from './message-groups.js';
-import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.js';
+} from './message-origin.ts';
+import { groupKeyOf } from './message-groups.ts';
+import { EXCHANGE_TAG, neutralView, ROUTING_KEY_TAG } from './neutral-view.ts';
 
 const TAG_PREFIX = 'amqp.';
 

@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
-import type { GroupKeySettings, StoredMessage, Translator } from '../../../core/message.js';
-import type { QueueSettings } from '../../../core/queue-types.js';
-import { decodeString, type FieldTable } from '../wire/field-table.js';
-import { scanHeader } from '../wire/property-scan.js';
-import { foreignParts } from './foreign-message.js';
-import { formatField } from './json-headers.js';
-import { ORIGIN_PROTOCOL, partsOf, decodeRoute } from './message-origin.js';
-import { neutralView } from './neutral-view.js';
+import type { GroupKeySettings, StoredMessage, Translator } from '../../../core/message.ts';
+import type { QueueSettings } from '../../../core/queue-types.ts';
+import { decodeString, type FieldTable } from '../wire/field-table.ts';
+import { scanHeader } from '../wire/property-scan.ts';
+import { foreignParts } from './foreign-message.ts';
+import { formatField } from './json-headers.ts';
+import { ORIGIN_PROTOCOL, partsOf, decodeRoute } from './message-origin.ts';
+import { neutralView } from './neutral-view.ts';
 
 export const GROUP_MODES = ['ordered', 'fair'] as const;
 

@@ -1,4 +1,4 @@
-import type { Origin, OutgoingMessage } from '../../../core/message.js';
+import type { Origin, OutgoingMessage } from '../../../core/message.ts';
 
 /** The protocol name of our origin bytes, and of the translator for them. */
 export const ORIGIN_PROTOCOL = 'amqp';

@@ -1,8 +1,8 @@
-import { NO_TAGS, type NeutralView, type Tags } from '../../../core/message.js';
-import { attributeTags, type PortableMessage } from '../../kit/portable/message.js';
-import { type Properties, readableProperties } from '../wire/properties.js';
-import { headersToMetadata } from './json-headers.js';
-import { decodeRoute, splitOrigin } from './message-origin.js';
+import { NO_TAGS, type NeutralView, type Tags } from '../../../core/message.ts';
+import { attributeTags, type PortableMessage } from '../../kit/portable/message.ts';
+import { type Properties, readableProperties } from '../wire/properties.ts';
+import { headersToMetadata } from './json-headers.ts';
+import { decodeRoute, splitOrigin } from './message-origin.ts';
 
 const MESSAGE_ID_TAG = 'amqp.message-id';
 

@@ -1,11 +1,11 @@
-import { closestName } from '../../../input/files/suggest.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.js';
-import { isArgumentOf } from './queue-type.js';
-import type { PolicyDefinition, PolicyValue, QueueType } from '../model/types.js';
-import type { RabbitMqRules } from '../rabbitmq-versions.js';
-import { DELAYED_RETRY_TYPES } from './delayed-retry.js';
-import { GROUP_MODES, isHeaderName } from './message-groups.js';
+import { closestName } from '../../../input/files/suggest.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.ts';
+import { isArgumentOf } from './queue-type.ts';
+import type { PolicyDefinition, PolicyValue, QueueType } from '../model/types.ts';
+import type { RabbitMqRules } from '../rabbitmq-versions.ts';
+import { DELAYED_RETRY_TYPES } from './delayed-retry.ts';
+import { GROUP_MODES, isHeaderName } from './message-groups.ts';
 
 interface Setting {
   /** Ends the sentence "… is not a valid". */

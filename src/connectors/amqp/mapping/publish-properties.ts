@@ -1,9 +1,9 @@
-import type { MessagePolicy } from '../../../core/message.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.js';
-import { scanProperties } from '../wire/property-scan.js';
-import { ReplyError } from '../wire/reply.js';
-import type { PublishMethod } from '../wire/command-reader.js';
+import type { MessagePolicy } from '../../../core/message.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { type Properties, decodeProperties, encodeProperties } from '../wire/properties.ts';
+import { scanProperties } from '../wire/property-scan.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
 
 /** An encoded property list. For a message that was sent over AMQP 1.0, it comes with the sections from which it was converted. */
 export type PropertyList = Buffer & {

@@ -1,11 +1,11 @@
-import type { LogSettings } from '../../../core/log-types.js';
-import { NOTHING } from '../../../core/queue/state/bounds.js';
-import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
-import { GROUP_MODES, groupSettings, isHeaderName } from './message-groups.js';
-import { erlangType } from './publish-properties.js';
-import { QUEUE_TYPES, queueTypeOf, type QueueContext } from './queue-type.js';
+import type { LogSettings } from '../../../core/log-types.ts';
+import { NOTHING } from '../../../core/queue/state/bounds.ts';
+import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { GROUP_MODES, groupSettings, isHeaderName } from './message-groups.ts';
+import { erlangType } from './publish-properties.ts';
+import { QUEUE_TYPES, queueTypeOf, type QueueContext } from './queue-type.ts';
 
 /** Ten years, RabbitMQ's bound of durations. */
 export const DURATION_MS_MAX = 315_360_000_000;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { channelNameProblem } from '../../../core/channel-name.js';
-import { QueueChannelMapping } from './queue-channel.js';
+import { channelNameProblem } from '../../../core/channel-name.ts';
+import { QueueChannelMapping } from './queue-channel.ts';
 
 const strict = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
 const lenient = new QueueChannelMapping({ defaultVhost: 'default', strict: false });

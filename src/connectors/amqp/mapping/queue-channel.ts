@@ -1,5 +1,5 @@
-import { channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
-import { ReplyError } from '../wire/reply.js';
+import { channelNameProblem, type ChannelName } from '../../../core/channel-name.ts';
+import { ReplyError } from '../wire/reply.ts';
 
 /** First token of every channel of this connector. */
 export const PREFIX = 'amqp.';

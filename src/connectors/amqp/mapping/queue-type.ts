@@ -1,6 +1,6 @@
-import type { QueueType } from '../model/types.js';
-import { type FieldTable, decodeString } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
+import type { QueueType } from '../model/types.ts';
+import { type FieldTable, decodeString } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
 
 export const QUEUE_TYPES: readonly QueueType[] = ['classic', 'quorum', 'stream'];
 

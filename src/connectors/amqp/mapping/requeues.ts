@@ -5,12 +5,12 @@ import {
   type LeaseEnd,
   type LeaseEndCause,
   type Nack,
-} from '../../../core/lease-ends.js';
-import type { AmqpConfig } from '../config.js';
-import type { Queue } from '../model/types.js';
-import { announcedRules } from '../rabbitmq-versions.js';
-import { delayedRetryOf, retryDelayMs } from './delayed-retry.js';
-import { integerOf } from './queue-arguments.js';
+} from '../../../core/lease-ends.ts';
+import type { AmqpConfig } from '../config.ts';
+import type { Queue } from '../model/types.ts';
+import { announcedRules } from '../rabbitmq-versions.ts';
+import { delayedRetryOf, retryDelayMs } from './delayed-retry.ts';
+import { integerOf } from './queue-arguments.ts';
 
 /** `released` is AMQP 1.0's kind of `returned`, which RabbitMQ counts only where a delivery limit needs it. */
 export type RequeueCause = Exclude<LeaseEndCause, 'expired' | 'restarted'> | 'released';

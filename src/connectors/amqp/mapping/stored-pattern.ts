@@ -1,6 +1,6 @@
-import type { Log, LogFields } from '../../../base/log.js';
-import { BoundedRegex, REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
-import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
+import type { Log, LogFields } from '../../../base/log.ts';
+import { BoundedRegex, REGEX_LIMITS } from '../../../base/regex/bounded-regex.ts';
+import { StepBudget, StepLimitError } from '../../../base/step-budget.ts';
 
 /** The PCRE pattern of a stored policy or permission. It logs one warning if it cannot be matched as written. */
 export class StoredPattern {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import { withEncodedValue, withPlainValue } from './value-bodies.js';
+import { decodeProperties, encodeProperties } from '../wire/properties.ts';
+import { withEncodedValue, withPlainValue } from './value-bodies.ts';
 
 const content = (type: string, hex: string) => ({
   route: Buffer.alloc(2),

@@ -3,9 +3,9 @@
  * the property `type` says which value it was. Clients of AMQP 0-9-1 get its encoding, as they do from RabbitMQ.
  */
 import { isUtf8 } from 'node:buffer';
-import type { Content } from '../wire/frame-writer.js';
-import { encodeProperties } from '../wire/properties.js';
-import { readable } from './edited-properties.js';
+import type { Content } from '../wire/frame-writer.ts';
+import { encodeProperties } from '../wire/properties.ts';
+import { readable } from './edited-properties.ts';
 
 /** The `type` of an AMQP 0-9-1 message whose body is encoded sections of AMQP 1.0. */
 export const ENCODED_BODY = 'amqp-1.0';

@@ -1,6 +1,6 @@
-import { numberOf } from '../mapping/publish-properties.js';
-import { WireReader } from '../wire/bytes.js';
-import { readEntries, skipValue } from '../wire/field-table.js';
+import { numberOf } from '../mapping/publish-properties.ts';
+import { WireReader } from '../wire/bytes.ts';
+import { readEntries, skipValue } from '../wire/field-table.ts';
 
 const FLAGS_BEFORE_HEADERS = [0x8000, 0x4000];
 const FLAG_HEADERS = 0x2000;

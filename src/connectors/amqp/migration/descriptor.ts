@@ -1,4 +1,4 @@
-import type { MigrationCommand } from '../../kit/migration.js';
+import type { MigrationCommand } from '../../kit/migration.ts';
 
 export const MIGRATION: MigrationCommand = {
   product: 'rabbitmq',
@@ -17,5 +17,5 @@ export const MIGRATION: MigrationCommand = {
     '--except-queue <name>': 'leave this queue in RabbitMQ',
     '--accept <name>': 'move in spite of the difference that has this name in the plan',
   },
-  load: async () => (await import('./command/run.js')).migrate,
+  load: async () => (await import('./command/run.ts')).migrate,
 };

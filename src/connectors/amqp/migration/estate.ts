@@ -1,10 +1,10 @@
 // The form in which the topologies of the two brokers are compared.
-import type { Table } from '../../../input/schemas/read.js';
-import { tableToJson } from '../mapping/json-headers.js';
-import type { AppliedPolicies } from '../model/types.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { isObject } from '../../../base/json.js';
-import type { QueueName } from './steps.js';
+import type { Table } from '../../../input/schemas/read.ts';
+import { tableToJson } from '../mapping/json-headers.ts';
+import type { AppliedPolicies } from '../model/types.ts';
+import type { FieldTable } from '../wire/field-table.ts';
+import { isObject } from '../../../base/json.ts';
+import type { QueueName } from './steps.ts';
 
 /** A queue or an exchange. */
 export interface Resource extends QueueName {

@@ -1,9 +1,9 @@
 // What the command asks the broker for.
 import * as v from 'valibot';
-import type { Table } from '../../../input/schemas/read.js';
-import { resourceKey } from '../topology/records.js';
-import type { Estate } from './estate.js';
-import { MIGRATION_LIMITS } from './limits.js';
+import type { Table } from '../../../input/schemas/read.ts';
+import { resourceKey } from '../topology/records.ts';
+import type { Estate } from './estate.ts';
+import { MIGRATION_LIMITS } from './limits.ts';
 
 const name = v.pipe(v.string(), v.maxBytes(255));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));

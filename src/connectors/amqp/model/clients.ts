@@ -1,4 +1,4 @@
-import type { Origin } from '../../../core/access/resource.js';
+import type { Origin } from '../../../core/access/resource.ts';
 
 /** The authenticated user of a connection. */
 export interface Identity {

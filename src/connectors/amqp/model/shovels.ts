@@ -1,6 +1,6 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { COPY_QUEUE_PREFIX } from '../config.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { COPY_QUEUE_PREFIX } from '../config.ts';
 
 /** The registry kind. A release without shovels keeps these entries and does not run them. */
 export const SHOVEL_KIND = 'amqp.shovel';

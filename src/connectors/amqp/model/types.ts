@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Identity } from './clients.js';
-import { type FieldTable, decodeString, EMPTY_TABLE } from '../wire/field-table.js';
-import type { ExchangeCounts, MessageCounts } from './message-counts.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Identity } from './clients.ts';
+import { type FieldTable, decodeString, EMPTY_TABLE } from '../wire/field-table.ts';
+import type { ExchangeCounts, MessageCounts } from './message-counts.ts';
 
 const COMMON_ROUTING_TYPES = ['direct', 'fanout', 'topic', 'headers', 'x-consistent-hash'] as const;
 const ROUTING_TYPES = [...COMMON_ROUTING_TYPES, 'x-modulus-hash'] as const;

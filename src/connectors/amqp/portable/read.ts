@@ -1,11 +1,11 @@
-import { ADDED, ADDED_PREFIX } from '../../kit/portable/additions.js';
-import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../../kit/portable/message.js';
-import type { PortableReader } from '../../kit/resources/route-endpoints.js';
-import { readable } from '../mapping/edited-properties.js';
-import { foreignParts } from '../mapping/foreign-message.js';
-import { formatField } from '../mapping/json-headers.js';
-import { decodeRoute, encodeOrigin, partsOf } from '../mapping/message-origin.js';
-import type { FieldValue } from '../wire/field-table.js';
+import { ADDED, ADDED_PREFIX } from '../../kit/portable/additions.ts';
+import { encodeKey, numberTypeOf, type Attribute, type AttributeType } from '../../kit/portable/message.ts';
+import type { PortableReader } from '../../kit/resources/route-endpoints.ts';
+import { readable } from '../mapping/edited-properties.ts';
+import { foreignParts } from '../mapping/foreign-message.ts';
+import { formatField } from '../mapping/json-headers.ts';
+import { decodeRoute, encodeOrigin, partsOf } from '../mapping/message-origin.ts';
+import type { FieldValue } from '../wire/field-table.ts';
 
 export const readPortable: PortableReader = (message, { resource }) => {
   const own = partsOf(message);

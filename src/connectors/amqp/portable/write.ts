@@ -1,15 +1,15 @@
-import type { OutgoingMessage } from '../../../core/message.js';
+import type { OutgoingMessage } from '../../../core/message.ts';
 import {
   formatBytes,
   NO_BODY,
   type PortableMessage,
   type Attribute,
   type PropertyName,
-} from '../../kit/portable/message.js';
-import type { PortableWriter, Prepared, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
-import { PublishEvents } from '../tracing/publish-events.js';
-import { PublishRouter } from '../publishing/router.js';
-import type { InProcessClient } from '../management/in-process-client.js';
+} from '../../kit/portable/message.ts';
+import type { PortableWriter, Prepared, ReachedQueue, WriterRequest } from '../../kit/portable/writer.ts';
+import { PublishEvents } from '../tracing/publish-events.ts';
+import { PublishRouter } from '../publishing/router.ts';
+import type { InProcessClient } from '../management/in-process-client.ts';
 import {
   encodeOrigin,
   encodeRoute,
@@ -17,19 +17,19 @@ import {
   splitOrigin,
   withSections,
   type MessageParts,
-} from '../mapping/message-origin.js';
+} from '../mapping/message-origin.ts';
 import {
   readPublishProperties,
   type PublishProperties,
   type PropertyList,
-} from '../mapping/publish-properties.js';
-import { forStream, isAppended } from '../topology/stream-delays.js';
-import type { Queue } from '../model/types.js';
-import { invalidArgument } from '../../../core/errors.js';
-import { readable } from '../mapping/edited-properties.js';
-import { formatField } from '../mapping/json-headers.js';
-import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
-import { encodeProperties, type Properties } from '../wire/properties.js';
+} from '../mapping/publish-properties.ts';
+import { forStream, isAppended } from '../topology/stream-delays.ts';
+import type { Queue } from '../model/types.ts';
+import { invalidArgument } from '../../../core/errors.ts';
+import { readable } from '../mapping/edited-properties.ts';
+import { formatField } from '../mapping/json-headers.ts';
+import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.ts';
+import { encodeProperties, type Properties } from '../wire/properties.ts';
 
 interface Converted {
   readonly id: string;

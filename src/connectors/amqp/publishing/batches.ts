@@ -1,22 +1,22 @@
-import { realTime, type Timer } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError, isOutage } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { SendOutcome } from '../../../core/queue-types.js';
-import type { PublishGroup } from '../channel/pending-publishes.js';
-import type { SessionBroker } from '../channel/host.js';
-import { AMQP_LIMITS } from '../config.js';
-import { queueLock } from '../topology/lock-names.js';
-import { isAppended, streamOf } from '../topology/stream-delays.js';
-import type { Queue } from '../model/types.js';
-import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.js';
-import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.js';
-import type { PublishRouter } from './router.js';
-import type { SendingClient, OpenSender, PartitionedSender } from '../channel/cluster-ports.js';
-import type { Commit } from '../channel/transaction.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import type { PendingPublish } from './pending-publish.js';
-import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError, isOutage } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import type { PublishGroup } from '../channel/pending-publishes.ts';
+import type { SessionBroker } from '../channel/host.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { queueLock } from '../topology/lock-names.ts';
+import { isAppended, streamOf } from '../topology/stream-delays.ts';
+import type { Queue } from '../model/types.ts';
+import { dropCopy, NOT_STORED, QUEUE_DELETED, withoutDeletedStreams } from '../tracing/dropped-copies.ts';
+import { reportRefusedCopy, type RefusalHost } from '../tracing/refused-publishes.ts';
+import type { PublishRouter } from './router.ts';
+import type { SendingClient, OpenSender, PartitionedSender } from '../channel/cluster-ports.ts';
+import type { Commit } from '../channel/transaction.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import type { PendingPublish } from './pending-publish.ts';
+import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 export interface BatchesHost extends RefusalHost, SendingClient {
   /** Set for a client without a connection, whose caller reports what is refused. */

@@ -1,16 +1,16 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import type { InjectedFault } from '../../../core/ports/faults.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import type { AmqpChannel } from '../channel/amqp-channel.js';
-import { replyErrorOf } from '../errors.js';
-import { publishedContent } from '../mapping/event-view.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { decodeProperties } from '../wire/properties.js';
-import { Publisher, type IncomingPublish, type PublisherHost, type Taken } from './publisher.js';
-import type { FaultSubject } from '../../../core/faults/fault-reports.js';
-import type { Commit } from '../channel/transaction.js';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import type { InjectedFault } from '../../../core/ports/faults.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import type { AmqpChannel } from '../channel/amqp-channel.ts';
+import { replyErrorOf } from '../errors.ts';
+import { publishedContent } from '../mapping/event-view.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { decodeProperties } from '../wire/properties.ts';
+import { Publisher, type IncomingPublish, type PublisherHost, type Taken } from './publisher.ts';
+import type { FaultSubject } from '../../../core/faults/fault-reports.ts';
+import type { Commit } from '../channel/transaction.ts';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
 
 /** The publisher of a connection when the test API is on. A fault applies to a publish by its exchange or by any queue that it reaches. */
 export class FaultyPublisher extends Publisher {

@@ -1,11 +1,11 @@
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
-import type { RefusalCause } from '../../../transport/publishes/refusal-causes.js';
-import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { PublishGroup } from '../channel/pending-publishes.js';
-import type { Queue } from '../model/types.js';
-import type { Published } from '../tracing/publish-events.js';
-import type { Content } from '../wire/frame-writer.js';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import type { RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
+import type { AmqpChannel } from '../channel/amqp-channel.ts';
+import type { PublishGroup } from '../channel/pending-publishes.ts';
+import type { Queue } from '../model/types.ts';
+import type { Published } from '../tracing/publish-events.ts';
+import type { Content } from '../wire/frame-writer.ts';
 
 /** A publish that waits for its outcome. */
 export class PendingPublish {

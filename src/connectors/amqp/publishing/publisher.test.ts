@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import { commitErrorOf } from '../channel/partitioned-commit.js';
-import { Publisher, type PublisherHost } from './publisher.js';
+import { channelName } from '../../../core/channel-name.ts';
+import { commitErrorOf } from '../channel/partitioned-commit.ts';
+import { Publisher, type PublisherHost } from './publisher.ts';
 
 it.each([
   { refused: [0, 1], outcome: 'was rolled back' },

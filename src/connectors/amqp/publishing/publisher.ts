@@ -1,36 +1,36 @@
-import type { IdSource } from '../../../base/ids.js';
-import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.js';
-import { keptBySender, type OutgoingMessage, type MessagePolicy } from '../../../core/message.js';
-import type { AmqpChannel } from '../channel/amqp-channel.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.ts';
+import { keptBySender, type OutgoingMessage, type MessagePolicy } from '../../../core/message.ts';
+import type { AmqpChannel } from '../channel/amqp-channel.ts';
 import {
   type DirectReplies,
   type ReplyConsumer,
   isReplyName,
   REPLY_QUEUE,
-} from '../topology/direct-replies.js';
-import { AMQP_LIMITS, type AmqpConfig } from '../config.js';
-import { RABBITMQ_4_DEFAULTS, rulesOf } from '../rabbitmq-versions.js';
-import { keysOf, DURATION_MS_MAX, type PublishProperties } from '../mapping/publish-properties.js';
-import { forStream, streamOf } from '../topology/stream-delays.js';
-import type { Exchange, Queue } from '../model/types.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import type { Content } from '../wire/frame-writer.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import { ReplyError } from '../wire/reply.js';
-import { PublishEvents, type Published, type Reached } from '../tracing/publish-events.js';
-import { PublishRouter } from './router.js';
-import type { Grants } from '../../../core/access/grants.js';
-import { checkLargeMessage, checkUserId } from '../channel/checks.js';
-import { Batches, type BatchesHost } from './batches.js';
-import { quotaRefusalOf, refuseForQuota } from './quota-refusal.js';
-import type { Clock } from '../../../base/clock.js';
-import type { Topology } from '../topology/topology.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { Commit, HeldPublish } from '../channel/transaction.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
-import type { Delays } from '../channel/host.js';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
-import { PendingPublish } from './pending-publish.js';
+} from '../topology/direct-replies.ts';
+import { AMQP_LIMITS, type AmqpConfig } from '../config.ts';
+import { RABBITMQ_4_DEFAULTS, rulesOf } from '../rabbitmq-versions.ts';
+import { keysOf, DURATION_MS_MAX, type PublishProperties } from '../mapping/publish-properties.ts';
+import { forStream, streamOf } from '../topology/stream-delays.ts';
+import type { Exchange, Queue } from '../model/types.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import type { Content } from '../wire/frame-writer.ts';
+import { decodeProperties, encodeProperties } from '../wire/properties.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { PublishEvents, type Published, type Reached } from '../tracing/publish-events.ts';
+import { PublishRouter } from './router.ts';
+import type { Grants } from '../../../core/access/grants.ts';
+import { checkLargeMessage, checkUserId } from '../channel/checks.ts';
+import { Batches, type BatchesHost } from './batches.ts';
+import { quotaRefusalOf, refuseForQuota } from './quota-refusal.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import type { Commit, HeldPublish } from '../channel/transaction.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
+import type { Delays } from '../channel/host.ts';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {
   readonly grants: Grants;

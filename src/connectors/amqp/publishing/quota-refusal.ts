@@ -1,13 +1,13 @@
-import type { BrokerError } from '../../../core/errors.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import type { Queue } from '../model/types.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import type { AmqpChannel } from '../channel/amqp-channel.js';
-import { reportRefusedPublish } from '../tracing/refused-publishes.js';
-import { ReplyError } from '../wire/reply.js';
-import type { BatchesHost } from './batches.js';
-import type { Published } from '../tracing/publish-events.js';
-import type { Refusal } from '../../../transport/publishes/publish-ledger.js';
+import type { BrokerError } from '../../../core/errors.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import type { Queue } from '../model/types.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import type { AmqpChannel } from '../channel/amqp-channel.ts';
+import { reportRefusedPublish } from '../tracing/refused-publishes.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { BatchesHost } from './batches.ts';
+import type { Published } from '../tracing/publish-events.ts';
+import type { Refusal } from '../../../transport/publishes/publish-ledger.ts';
 
 /** The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. */
 export function quotaRefusalOf(

@@ -1,17 +1,17 @@
-import type { Origin } from '../../../core/message.js';
-import type { AccessPolicy } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import { encodeOrigin, withSections } from '../mapping/message-origin.js';
-import { type PublishProperties, readPublishProperties, keysOf } from '../mapping/publish-properties.js';
-import { isDelayed, type Exchange, type Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { type Properties, decodeProperties } from '../wire/properties.js';
-import { ReplyError } from '../wire/reply.js';
-import type { Grants, PublishGrant } from '../../../core/access/grants.js';
-import { grantPublish } from '../access/grants.js';
-import { PUBLISH_RIGHTS } from '../access/permissions.js';
-import type { Delays } from '../channel/host.js';
+import type { Origin } from '../../../core/message.ts';
+import type { AccessPolicy } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import { encodeOrigin, withSections } from '../mapping/message-origin.ts';
+import { type PublishProperties, readPublishProperties, keysOf } from '../mapping/publish-properties.ts';
+import { isDelayed, type Exchange, type Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { type Properties, decodeProperties } from '../wire/properties.ts';
+import { ReplyError } from '../wire/reply.ts';
+import type { Grants, PublishGrant } from '../../../core/access/grants.ts';
+import { grantPublish } from '../access/grants.ts';
+import { PUBLISH_RIGHTS } from '../access/permissions.ts';
+import type { Delays } from '../channel/host.ts';
 
 /** The cached route of the last publish, because the next one is usually the same. */
 interface LastRoute {

@@ -1,10 +1,10 @@
-import type { ConnectionContext } from '../connection/context.js';
-import { weightOf } from '../topology/consistent-hash.js';
-import { routingTypeOf, type Binding, type ExchangeDefinition } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
-import { shovelIdentity } from './owner.js';
+import type { ConnectionContext } from '../connection/context.ts';
+import { weightOf } from '../topology/consistent-hash.ts';
+import { routingTypeOf, type Binding, type ExchangeDefinition } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
+import { SHOVEL_KIND, type ShovelRecord } from '../model/shovels.ts';
+import { shovelIdentity } from './owner.ts';
 
 /** The bindings of the shovels that copy from a new exchange. A shovel's queue is in the virtual host of its source. */
 export function awaitedBindings(

@@ -1,21 +1,21 @@
 import { isIP } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
-import { isObject } from '../../../base/json.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
-import type { Table } from '../../../input/schemas/read.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { resourceKey } from '../topology/records.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import { copyBindingOf, InvalidShovel, planOf, type ShovelPlan } from './plan.js';
-import { COPY_QUEUE_PREFIX } from '../config.js';
-import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.js';
-import { HIDDEN, mapUris, withoutPasswords } from './uri.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import type { AdminContext } from './running.js';
-import { requireAllowedAtHost } from './owner.js';
-import type { Origin } from '../../../core/access/resource.js';
+import { isObject } from '../../../base/json.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { resourceKey } from '../topology/records.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import { copyBindingOf, InvalidShovel, planOf, type ShovelPlan } from './plan.ts';
+import { COPY_QUEUE_PREFIX } from '../config.ts';
+import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.ts';
+import { HIDDEN, mapUris, withoutPasswords } from './uri.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import type { AdminContext } from './running.ts';
+import { requireAllowedAtHost } from './owner.ts';
+import type { Origin } from '../../../core/access/resource.ts';
 
 type NewShovel = Omit<ShovelRecord, 'value' | 'copyQueue' | 'replacedQueue' | 'formerBindings'> & {
   readonly value: unknown;

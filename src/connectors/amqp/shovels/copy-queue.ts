@@ -1,10 +1,10 @@
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Table } from '../../../input/schemas/read.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import { ensureQueue, reasonOf, type ShovelSession } from './session.js';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import { ensureQueue, reasonOf, type ShovelSession } from './session.ts';
 
 /** The queue in which a shovel collects the messages of its source exchange. */
 export class CopyQueue {

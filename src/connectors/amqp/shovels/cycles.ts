@@ -1,9 +1,9 @@
-import type { Topology } from '../topology/topology.js';
-import { decodeProperties } from '../wire/properties.js';
-import type { ShovelPlan } from './plan.js';
-import { routeAfter } from './rewrite.js';
-import type { ShovelMessage } from './session.js';
-import type { ShovelUri } from './uri.js';
+import type { Topology } from '../topology/topology.ts';
+import { decodeProperties } from '../wire/properties.ts';
+import type { ShovelPlan } from './plan.ts';
+import { routeAfter } from './rewrite.ts';
+import type { ShovelMessage } from './session.ts';
+import type { ShovelUri } from './uri.ts';
 
 export const CYCLE = "it leads back to the shovel's source, so messages would circle for ever";
 

@@ -1,9 +1,9 @@
 // What the broker knows of shovels without the connector's code.
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { QueueFeeds } from '../../kit/channel-prefixes.js';
-import type { QueueRecord } from '../topology/records.js';
-import { COPY_QUEUE_PREFIX } from '../config.js';
-import type { ShovelRecord } from '../model/shovels.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { QueueFeeds } from '../../kit/channel-prefixes.ts';
+import type { QueueRecord } from '../topology/records.ts';
+import { COPY_QUEUE_PREFIX } from '../config.ts';
+import type { ShovelRecord } from '../model/shovels.ts';
 
 /** The queue in which a shovel collects the messages of an exchange counts for that exchange. */
 export const COPY_QUEUE_FEEDS: QueueFeeds = {

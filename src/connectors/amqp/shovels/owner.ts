@@ -1,10 +1,10 @@
 /** The user as whom a shovel runs. */
-import { principalOfOwner } from '../../../core/access/owner.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { NO_HOST, type Origin } from '../../../core/access/resource.js';
-import type { AccessPolicy } from '../access/access-policy.js';
-import type { Identity } from '../model/clients.js';
-import { InvalidShovel, type EndpointPlan, type ShovelPlan } from './plan.js';
+import { principalOfOwner } from '../../../core/access/owner.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { NO_HOST, type Origin } from '../../../core/access/resource.ts';
+import type { AccessPolicy } from '../access/access-policy.ts';
+import type { Identity } from '../model/clients.ts';
+import { InvalidShovel, type EndpointPlan, type ShovelPlan } from './plan.ts';
 
 /** A running shovel has no host. One without an owner is from the configuration, and no rule is checked for it. */
 export function shovelIdentity(owner = ''): Identity {

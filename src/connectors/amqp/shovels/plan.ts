@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { isObject } from '../../../base/json.js';
-import { readShape, type Table } from '../../../input/schemas/read.js';
-import { tableFromJson } from '../mapping/json-headers.js';
-import type { CopyBinding } from '../model/shovels.js';
-import type { Properties } from '../wire/properties.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import { parseUri, type ShovelUri } from './uri.js';
+import { isObject } from '../../../base/json.ts';
+import { readShape, type Table } from '../../../input/schemas/read.ts';
+import { tableFromJson } from '../mapping/json-headers.ts';
+import type { CopyBinding } from '../model/shovels.ts';
+import type { Properties } from '../wire/properties.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import { parseUri, type ShovelUri } from './uri.ts';
 
 /** One endpoint of a shovel. */
 export interface EndpointPlan {

@@ -1,8 +1,8 @@
 // amqplib turns headers into JavaScript values, which loses the width of numbers, integers above 2^53 and text that is not UTF-8. These
 // functions pass the property list by it as bytes. They use its internals, so its version is pinned and a test checks every header type.
 import type { ChannelModel, ConfirmChannel, Message } from 'amqplib';
-import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.js';
-import type { ShovelMessage } from './session.js';
+import { CONTENT_HEADER_FIXED_BYTES, FRAME_OVERHEAD } from '../wire/frames.ts';
+import type { ShovelMessage } from './session.ts';
 
 interface ConnectionInternals {
   /** The bytes that have been read and not parsed. */

@@ -2,11 +2,11 @@ import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions } from 'node:tls';
 import { connect, credentials, type ChannelModel } from 'amqplib';
-import { parseAllowList } from '../../../transport/outgoing/allow-list.js';
-import { allowedLookup } from '../../../transport/outgoing/allowed-lookup.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import type { RemoteBroker } from './uri.js';
-import { tlsFilesProblem } from '../../../input/files/key-pair.js';
+import { parseAllowList } from '../../../transport/outgoing/allow-list.ts';
+import { allowedLookup } from '../../../transport/outgoing/allowed-lookup.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import type { RemoteBroker } from './uri.ts';
+import { tlsFilesProblem } from '../../../input/files/key-pair.ts';
 
 export interface RemoteLogin {
   readonly remote: RemoteBroker;

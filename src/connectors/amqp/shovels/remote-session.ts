@@ -1,10 +1,10 @@
 import type { Channel, ChannelModel, ConfirmChannel, Message } from 'amqplib';
-import type { Clock } from '../../../base/clock.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { readPublishProperties } from '../mapping/publish-properties.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import { keepPropertiesRaw, messageOf, publishRaw } from './raw-properties.js';
-import { connectRemote, type RemoteLogin } from './remote-connection.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { readPublishProperties } from '../mapping/publish-properties.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import { keepPropertiesRaw, messageOf, publishRaw } from './raw-properties.ts';
+import { connectRemote, type RemoteLogin } from './remote-connection.ts';
 import {
   reasonOf,
   REFUSED,
@@ -12,7 +12,7 @@ import {
   type ShovelSession,
   type ShovelMessage,
   type Subscription,
-} from './session.js';
+} from './session.ts';
 
 interface Unconfirmed {
   readonly message: ShovelMessage;

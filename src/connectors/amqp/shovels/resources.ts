@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { NO_HOST, ACCESSES } from '../../../core/access/resource.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
+import { NO_HOST, ACCESSES } from '../../../core/access/resource.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.ts';
 import {
   linkTo,
   registryCollection,
@@ -13,15 +13,15 @@ import {
   type Resource,
   type ResourceLink,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
-import { filledText, structure, tableOf } from '../../../input/schemas/shapes.js';
-import { resourceKey } from '../topology/records.js';
-import { putShovel, removeShovel } from './changes.js';
-import { InvalidShovel, planOf, type EndpointPlan } from './plan.js';
-import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.js';
-import { shownValue } from './uri.js';
-import type { AdminContext } from './running.js';
-import { ownerOf } from '../../../core/access/owner.js';
+} from '../../kit/resources/resources.ts';
+import { filledText, structure, tableOf } from '../../../input/schemas/shapes.ts';
+import { resourceKey } from '../topology/records.ts';
+import { putShovel, removeShovel } from './changes.ts';
+import { InvalidShovel, planOf, type EndpointPlan } from './plan.ts';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord } from '../model/shovels.ts';
+import { shownValue } from './uri.ts';
+import type { AdminContext } from './running.ts';
+import { ownerOf } from '../../../core/access/owner.ts';
 
 /** Whoever has every right to this name is an administrator of the management API too. */
 const ALL_OF_AMQP = 'amqp' as ChannelName;

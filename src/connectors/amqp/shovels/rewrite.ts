@@ -1,9 +1,9 @@
-import { tableFromJson } from '../mapping/json-headers.js';
-import type { FieldValue } from '../wire/field-table.js';
-import { decodeProperties, encodeProperties } from '../wire/properties.js';
-import type { EndpointPlan, ShovelPlan } from './plan.js';
-import type { ShovelRecord } from '../model/shovels.js';
-import type { ShovelMessage } from './session.js';
+import { tableFromJson } from '../mapping/json-headers.ts';
+import type { FieldValue } from '../wire/field-table.ts';
+import { decodeProperties, encodeProperties } from '../wire/properties.ts';
+import type { EndpointPlan, ShovelPlan } from './plan.ts';
+import type { ShovelRecord } from '../model/shovels.ts';
+import type { ShovelMessage } from './session.ts';
 
 /** What the header `x-shovelled` says besides the definition. */
 export interface Passage {

@@ -1,11 +1,11 @@
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { MetricFamily } from '../../kit/connector.js';
-import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from '../model/shovels.js';
-import type { runAsUserOf, Shovel, ShovelContext } from './shovel.js';
-import { Supervisor } from '../../kit/delivery/supervisor.js';
-import { USER_KIND } from '../access/local-access.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { ListedClient, Suffice, Wants } from '../model/clients.js';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
+import { SHOVEL, SHOVEL_KIND, type ShovelRecord, type ShovelStatus } from '../model/shovels.ts';
+import type { runAsUserOf, Shovel, ShovelContext } from './shovel.ts';
+import { Supervisor } from '../../kit/delivery/supervisor.ts';
+import { USER_KIND } from '../access/local-access.ts';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.ts';
+import type { ListedClient, Suffice, Wants } from '../model/clients.ts';
 
 type Definition = RegistryEntry<ShovelRecord>;
 
@@ -59,7 +59,7 @@ export class RunningShovels {
       isSame: (before, now) => before.version === now.version,
       ownerOf: ({ value }) => code?.runAsUserOf(context, value),
       isExclusive: true,
-      prepare: async () => (code = await import('./shovel.js')),
+      prepare: async () => (code = await import('./shovel.ts')),
       start: (definition, pause) => {
         // A virtual host that a client created by connecting is not stored.
         topology.vhosts.open(definition.value.vhost);

@@ -1,4 +1,4 @@
-import type { Table } from '../../../input/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.ts';
 
 export interface ShovelMessage {
   readonly exchange: string;

@@ -1,28 +1,28 @@
 import { setTimeout } from 'node:timers/promises';
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import { pause } from '../../kit/delivery/pause.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { propertiesByName } from '../mapping/neutral-view.js';
-import { clusterNameOf } from '../topology/cluster-name.js';
-import { CopyQueue } from './copy-queue.js';
-import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import { LocalSession } from './local-session.js';
-import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.js';
-import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.js';
-import { rewrite } from './rewrite.js';
-import { ensureQueue, reasonOf, type ShovelSession } from './session.js';
-import { Transfer } from './transfer.js';
-import type { ShovelUri } from './uri.js';
-import type { Worker } from '../../kit/delivery/worker-kind.js';
-import type { RunAsUser, PauseState } from '../../kit/delivery/run-as-user.js';
-import { ACCESSES } from '../../../core/access/resource.js';
-import { need, type Need } from '../../kit/access/declarations.js';
-import type { ImportedUsers } from '../access/imported-users.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { principalOfOwner } from '../../../core/access/owner.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { propertiesByName } from '../mapping/neutral-view.ts';
+import { clusterNameOf } from '../topology/cluster-name.ts';
+import { CopyQueue } from './copy-queue.ts';
+import { ANY_MESSAGE, CYCLE, Cycles } from './cycles.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import { LocalSession } from './local-session.ts';
+import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.ts';
+import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.ts';
+import { rewrite } from './rewrite.ts';
+import { ensureQueue, reasonOf, type ShovelSession } from './session.ts';
+import { Transfer } from './transfer.ts';
+import type { ShovelUri } from './uri.ts';
+import type { Worker } from '../../kit/delivery/worker-kind.ts';
+import type { RunAsUser, PauseState } from '../../kit/delivery/run-as-user.ts';
+import { ACCESSES } from '../../../core/access/resource.ts';
+import { need, type Need } from '../../kit/access/declarations.ts';
+import type { ImportedUsers } from '../access/imported-users.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import { principalOfOwner } from '../../../core/access/owner.ts';
 
 interface Endpoint {
   readonly title: 'source' | 'destination';
@@ -277,7 +277,7 @@ export class Shovel implements Worker<unknown> {
         owner: this.#closing.signal.aborted ? undefined : this.record.owner,
         isMoving: () => this.#source.uri.remote === undefined,
       });
-    const { RemoteSession } = await import('./remote-session.js');
+    const { RemoteSession } = await import('./remote-session.ts');
     return RemoteSession.open(
       { remote, vhost, name, allowed: this.#context.config.shovelAllow },
       this.#clock,

@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import { CYCLE } from './cycles.js';
-import { SHOVEL_LIMITS } from './limits.js';
-import type { ShovelPlan } from './plan.js';
-import { reasonOf, type ShovelSession, type ShovelMessage } from './session.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import { CYCLE } from './cycles.ts';
+import { SHOVEL_LIMITS } from './limits.ts';
+import type { ShovelPlan } from './plan.ts';
+import { reasonOf, type ShovelSession, type ShovelMessage } from './session.ts';
 
 export interface TransferOptions extends Pick<ShovelPlan, 'ackMode' | 'prefetch'> {
   readonly clock: Clock;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseUri, withoutPasswords } from './uri.js';
+import { parseUri, withoutPasswords } from './uri.ts';
 
 describe("A shovel's URI", () => {
   it.each([

@@ -1,4 +1,4 @@
-import type { Table } from '../../../input/schemas/read.js';
+import type { Table } from '../../../input/schemas/read.ts';
 
 /** Stands for a password wherever a URI is shown. */
 export const HIDDEN = '****';

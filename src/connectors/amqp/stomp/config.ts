@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { portOrDefault, type ListenerDescription } from '../../kit/descriptor.js';
+import { portOrDefault, type ListenerDescription } from '../../kit/descriptor.ts';
 import {
   choiceSetting,
   inDev,
@@ -8,8 +8,8 @@ import {
   switchSetting,
   textSetting,
   wholeSetting,
-} from '../../../input/schemas/settings.js';
-import { filledText } from '../../../input/schemas/shapes.js';
+} from '../../../input/schemas/settings.ts';
+import { filledText } from '../../../input/schemas/shapes.ts';
 
 const DEFAULT_PORTS = { plain: 61_613, tls: 61_614, webSocket: 15_674 } as const;
 

@@ -1,6 +1,6 @@
-import { StompError } from './errors.js';
-import { shortText } from './header-values.js';
-import type { Frame } from './wire/frame.js';
+import { StompError } from './errors.ts';
+import { shortText } from './header-values.ts';
+import type { Frame } from './wire/frame.ts';
 
 /** A destination in RabbitMQ's grammar. For a queue, `exchange` is the default exchange and `key` is the queue's name. */
 export interface Destination {

@@ -1,6 +1,6 @@
-import { REPLY_NAMES, type ReplyError } from '../wire/reply.js';
-import type { Output } from './output.js';
-import { VERSIONS } from './wire/frame.js';
+import { REPLY_NAMES, type ReplyError } from '../wire/reply.ts';
+import type { Output } from './output.ts';
+import { VERSIONS } from './wire/frame.ts';
 
 /**
  * A frame that is answered with ERROR. As in RabbitMQ, the connection stays open after a mistake in a frame's headers, and closes after

@@ -1,5 +1,5 @@
-import { invalidHeader } from './errors.js';
-import type { Headers } from './wire/frame.js';
+import { invalidHeader } from './errors.ts';
+import type { Headers } from './wire/frame.ts';
 
 const SHORT_STRING_BYTES_MAX = 255;
 

@@ -1,17 +1,17 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { isLoopbackHost } from '../../../transport/net/loopback.js';
-import type { Credentials } from '../access/access-policy.js';
-import type { Login } from '../translated/connection.js';
-import { stringField } from '../wire/field-table.js';
-import { STOMP_LIMITS } from './config.js';
-import { invalidHeader, StompError } from './errors.js';
-import { shortText } from './header-values.js';
-import type { StompContext } from './sessions.js';
-import { VERSIONS, type Headers, type Version } from './wire/frame.js';
-import type { Origin } from '../../../core/access/resource.js';
-import { AMQP_POINTS } from '../strict-points.js';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { isLoopbackHost } from '../../../transport/net/loopback.ts';
+import type { Credentials } from '../access/access-policy.ts';
+import type { Login } from '../translated/connection.ts';
+import { stringField } from '../wire/field-table.ts';
+import { STOMP_LIMITS } from './config.ts';
+import { invalidHeader, StompError } from './errors.ts';
+import { shortText } from './header-values.ts';
+import type { StompContext } from './sessions.ts';
+import { VERSIONS, type Headers, type Version } from './wire/frame.ts';
+import type { Origin } from '../../../core/access/resource.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
 
 /** The intervals in whole seconds at which each side sends heartbeats. 0 means none. */
 export interface Heartbeats {

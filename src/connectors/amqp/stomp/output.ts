@@ -1,8 +1,8 @@
 import type { Duplex } from 'node:stream';
-import { STOMP_LIMITS } from './config.js';
-import { headerLine, type Version } from './wire/frame.js';
-import { writeOutput } from '../../../transport/net/socket-memory.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { STOMP_LIMITS } from './config.ts';
+import { headerLine, type Version } from './wire/frame.ts';
+import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 const NO_BODY = new Uint8Array(0);
 /** NUL, and the line end that RabbitMQ adds. */

@@ -1,8 +1,8 @@
-import { stringField, type FieldValue } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import { replyDestination } from './destination.js';
-import { booleanHeader, shortText, wholeHeader } from './header-values.js';
-import { headerLine, type Headers, type Version } from './wire/frame.js';
+import { stringField, type FieldValue } from '../wire/field-table.ts';
+import type { Properties } from '../wire/properties.ts';
+import { replyDestination } from './destination.ts';
+import { booleanHeader, shortText, wholeHeader } from './header-values.ts';
+import { headerLine, type Headers, type Version } from './wire/frame.ts';
 
 /** The headers that are AMQP's text properties. */
 const TEXT_PROPERTIES = [

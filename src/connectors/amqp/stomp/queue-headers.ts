@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.js';
-import type { MethodArgs } from '../wire/methods.js';
-import type { Destination } from './destination.js';
-import { booleanHeader, integerIn, shortText } from './header-values.js';
-import type { Headers } from './wire/frame.js';
+import { stringField, type FieldTable, type FieldValue } from '../wire/field-table.ts';
+import type { MethodArgs } from '../wire/methods.ts';
+import type { Destination } from './destination.ts';
+import { booleanHeader, integerIn, shortText } from './header-values.ts';
+import type { Headers } from './wire/frame.ts';
 
 type Convert = (header: string, text: string) => FieldValue;
 

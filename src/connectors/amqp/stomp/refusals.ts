@@ -1,14 +1,14 @@
-import { logRefusal } from '../../../base/refusal-log.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { reportRefusedPublish } from '../tracing/refused-publishes.js';
-import { replyErrorOf } from '../errors.js';
-import { NO_PROPERTIES } from '../wire/properties.js';
-import { ReplyError } from '../wire/reply.js';
-import { StompError } from './errors.js';
-import type { StompSession } from './session.js';
-import { BodyTooLarge, FrameError } from './wire/frame-parser.js';
-import type { Frame } from './wire/frame.js';
-import { describeTooLarge } from '../publishing/too-large.js';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { reportRefusedPublish } from '../tracing/refused-publishes.ts';
+import { replyErrorOf } from '../errors.ts';
+import { NO_PROPERTIES } from '../wire/properties.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { StompError } from './errors.ts';
+import type { StompSession } from './session.ts';
+import { BodyTooLarge, FrameError } from './wire/frame-parser.ts';
+import type { Frame } from './wire/frame.ts';
+import { describeTooLarge } from '../publishing/too-large.ts';
 
 /** The ERROR frame for whatever was caught. It also counts the refusal, and logs what an operator needs to know of it. */
 export function refusalOf(

@@ -1,4 +1,4 @@
-import { nothing, through, type Declaration } from '../../kit/access/declarations.js';
+import { nothing, through, type Declaration } from '../../kit/access/declarations.ts';
 
 /** A STOMP session reaches the broker only through AMQP's methods. */
 export const STOMP_RIGHTS = {

@@ -1,9 +1,9 @@
-import type { OpenSession, PortContext } from '../../kit/hosting/protocol.js';
-import { peerSession } from '../../kit/hosting/sessions.js';
-import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.js';
-import type { ConnectionContext } from '../connection/context.js';
-import { STOMP_LIMITS, type StompConfig } from './config.js';
-import { StompConnection } from './connection.js';
+import type { OpenSession, PortContext } from '../../kit/hosting/protocol.ts';
+import { peerSession } from '../../kit/hosting/sessions.ts';
+import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.ts';
+import type { ConnectionContext } from '../connection/context.ts';
+import { STOMP_LIMITS, type StompConfig } from './config.ts';
+import { StompConnection } from './connection.ts';
 
 /** What all STOMP connections share. */
 export interface StompContext {

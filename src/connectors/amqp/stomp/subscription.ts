@@ -1,12 +1,12 @@
-import { decodeRoute } from '../mapping/message-origin.js';
-import type { ChannelDelivery } from '../translated/channel.js';
-import { decodeProperties } from '../wire/properties.js';
-import { ReplyError } from '../wire/reply.js';
-import { destinationText, TEMP_QUEUE, type Destination } from './destination.js';
-import { StompError } from './errors.js';
-import { booleanHeader, shortText } from './header-values.js';
-import { propertyLines } from './properties.js';
-import { headerLine, type Frame, type Version } from './wire/frame.js';
+import { decodeRoute } from '../mapping/message-origin.ts';
+import type { ChannelDelivery } from '../translated/channel.ts';
+import { decodeProperties } from '../wire/properties.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { destinationText, TEMP_QUEUE, type Destination } from './destination.ts';
+import { StompError } from './errors.ts';
+import { booleanHeader, shortText } from './header-values.ts';
+import { propertyLines } from './properties.ts';
+import { headerLine, type Frame, type Version } from './wire/frame.ts';
 
 export const ACK_MODES = ['auto', 'client', 'client-individual'] as const;
 

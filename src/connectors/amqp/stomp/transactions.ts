@@ -1,12 +1,12 @@
-import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
-import type { SettleHow } from '../channel/host.js';
-import { AMQP_LIMITS } from '../config.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { ReplyError } from '../wire/reply.js';
-import { STOMP_LIMITS } from './config.js';
-import { StompError } from './errors.js';
-import type { Subscription } from './subscription.js';
-import type { Frame } from './wire/frame.js';
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.ts';
+import type { SettleHow } from '../channel/host.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { STOMP_LIMITS } from './config.ts';
+import { StompError } from './errors.ts';
+import type { Subscription } from './subscription.ts';
+import type { Frame } from './wire/frame.ts';
 
 export interface HeldSend {
   readonly target: PublishMethod;

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { headersMiss, keyComparer } from './binding-misses.js';
-import type { Binding } from '../model/types.js';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { headersMiss, keyComparer } from './binding-misses.ts';
+import type { Binding } from '../model/types.ts';
 
 const binding = (routingKey: string, table: FieldTable = new Map()) =>
   ({ routingKey, arguments: table }) as Binding;

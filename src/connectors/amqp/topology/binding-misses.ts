@@ -1,9 +1,9 @@
 import { distance } from 'fastest-levenshtein';
-import { fieldToJson } from '../mapping/json-headers.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { conditionsOf, matchMode, meetsCondition } from './headers-match.js';
-import { wordsOf } from './topic-trie.js';
-import type { Binding } from '../model/types.js';
+import { fieldToJson } from '../mapping/json-headers.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { conditionsOf, matchMode, meetsCondition } from './headers-match.ts';
+import { wordsOf } from './topic-trie.ts';
+import type { Binding } from '../model/types.ts';
 
 /** How far a binding is from matching a message. Lower is closer, and the whole part counts the words or headers that are wrong. */
 export interface Miss {

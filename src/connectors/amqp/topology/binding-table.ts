@@ -1,10 +1,10 @@
-import type { Properties } from '../wire/properties.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import { chooseByHash, chooseByModulus, hashedText } from './consistent-hash.js';
-import { HeadersIndex } from './headers-index.js';
-import { sameTable, tableKey } from './headers-match.js';
-import { TopicTrie } from './topic-trie.js';
-import { type Binding, type Exchange, type RoutingType, routingTypeOf } from '../model/types.js';
+import type { Properties } from '../wire/properties.ts';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
+import { chooseByHash, chooseByModulus, hashedText } from './consistent-hash.ts';
+import { HeadersIndex } from './headers-index.ts';
+import { sameTable, tableKey } from './headers-match.ts';
+import { TopicTrie } from './topic-trie.ts';
+import { type Binding, type Exchange, type RoutingType, routingTypeOf } from '../model/types.ts';
 
 /** The bindings of one exchange, indexed for its routing type. */
 interface BindingIndex {

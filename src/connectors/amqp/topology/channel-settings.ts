@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { BrokerView } from '../../../core/broker-api.js';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import { DEFAULT_LOG_SETTINGS, type LogSettings } from '../../../core/log-types.js';
-import type { QueueSettings } from '../../../core/queue-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.js';
-import type { Change } from '../../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import { featuresInUse, GROUP_KEYS, useStoreFeature } from '../../../core/ports/store-features.js';
-import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.js';
-import { AMQP_POINTS } from '../strict-points.js';
-import { decodeString, type FieldTable } from '../wire/field-table.js';
-import type { Sharing } from './sharing.js';
-import { delayQueueChanges, delayQueueOf } from './stream-delays.js';
-import type { Queue, QueueDefinition, QueueType } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { channelName, type ChannelName } from '../../../core/channel-name.ts';
+import { DEFAULT_LOG_SETTINGS, type LogSettings } from '../../../core/log-types.ts';
+import type { QueueSettings } from '../../../core/queue-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import { featuresInUse, GROUP_KEYS, useStoreFeature } from '../../../core/ports/store-features.ts';
+import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.ts';
+import { AMQP_POINTS } from '../strict-points.ts';
+import { decodeString, type FieldTable } from '../wire/field-table.ts';
+import type { Sharing } from './sharing.ts';
+import { delayQueueChanges, delayQueueOf } from './stream-delays.ts';
+import type { Queue, QueueDefinition, QueueType } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /**
  * The settings that arguments and policies control. A channel's other settings are left unchanged.

@@ -1,4 +1,4 @@
-import type { RegistryView } from '../../../core/registry/types.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
 
 export const GLOBAL_PARAMETER_KIND = 'amqp.global-parameter';
 

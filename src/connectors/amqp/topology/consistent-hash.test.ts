@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { EMPTY_TABLE, stringField } from '../wire/field-table.js';
-import { chooseByHash, hashedText } from './consistent-hash.js';
-import type { Binding } from '../model/types.js';
+import { EMPTY_TABLE, stringField } from '../wire/field-table.ts';
+import { chooseByHash, hashedText } from './consistent-hash.ts';
+import type { Binding } from '../model/types.ts';
 
 function binding(name: string, weight: number): Binding {
   const destination = { kind: 'queue', name } as const;

@@ -1,8 +1,8 @@
-import { valueKey } from './headers-match.js';
-import { ReplyError } from '../wire/reply.js';
-import { type FieldTable, decodeString } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import type { Binding } from '../model/types.js';
+import { valueKey } from './headers-match.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { type FieldTable, decodeString } from '../wire/field-table.ts';
+import type { Properties } from '../wire/properties.ts';
+import type { Binding } from '../model/types.ts';
 
 /** The properties that a consistent-hash exchange can hash, by their names in `hash-property`. */
 const HASHED_PROPERTIES: Readonly<Record<string, (properties: Properties) => string>> = {

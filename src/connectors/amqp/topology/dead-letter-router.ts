@@ -1,10 +1,10 @@
-import type { Origin } from '../../../core/message.js';
+import type { Origin } from '../../../core/message.ts';
 import type {
   DeadLetter,
   DeadLetterCopy,
   DeadLetterRouter,
   IsGone,
-} from '../../../core/dead-letter-types.js';
+} from '../../../core/dead-letter-types.ts';
 import {
   type Death,
   type DeathEntry,
@@ -14,16 +14,16 @@ import {
   isCycle,
   lastQueueOf,
   withDeath,
-} from '../mapping/death-headers.js';
-import { foreignParts } from '../mapping/foreign-message.js';
-import type { MessageParts } from '../mapping/message-origin.js';
-import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '../mapping/message-origin.js';
-import type { DeadLetterRoute } from '../mapping/queue-arguments.js';
-import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.js';
-import { encodeProperties, readableProperties } from '../wire/properties.js';
-import type { Topology } from './topology.js';
-import type { Queue } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+} from '../mapping/death-headers.ts';
+import { foreignParts } from '../mapping/foreign-message.ts';
+import type { MessageParts } from '../mapping/message-origin.ts';
+import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '../mapping/message-origin.ts';
+import type { DeadLetterRoute } from '../mapping/queue-arguments.ts';
+import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.ts';
+import { encodeProperties, readableProperties } from '../wire/properties.ts';
+import type { Topology } from './topology.ts';
+import type { Queue } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /**
  * The smallest frame size of any client. The headers of another protocol's dead letter are trimmed

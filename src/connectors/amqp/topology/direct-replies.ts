@@ -1,6 +1,6 @@
-import type { Vhost } from './vhost.js';
-import type { Content } from '../wire/frame-writer.js';
-import type { Delivery } from '../../../core/queue-types.js';
+import type { Vhost } from './vhost.ts';
+import type { Content } from '../wire/frame-writer.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
 
 /**
  * The pseudo-queue that requesters consume from and put in `reply-to`, where the broker replaces it

@@ -1,8 +1,8 @@
-import { sameValue } from './headers-match.js';
-import { erlangFloat } from '../wire/erlang-terms.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { ReplyError } from '../wire/reply.js';
-import { erlangType } from '../mapping/publish-properties.js';
+import { sameValue } from './headers-match.ts';
+import { erlangFloat } from '../wire/erlang-terms.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { erlangType } from '../mapping/publish-properties.ts';
 
 /**
  * Compares a declaration with the existing resource, and reports a difference with RabbitMQ's text.

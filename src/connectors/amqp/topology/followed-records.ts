@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { RegistryEntry, RegistryView } from '../../../core/registry/types.js';
+import type { RegistryEntry, RegistryView } from '../../../core/registry/types.ts';
 import {
   BINDING_KIND,
   bindingOfRecord,
@@ -14,10 +14,10 @@ import {
   type ExchangeRecord,
   type QueueRecord,
   type VhostRecord,
-} from './records.js';
-import { ON_ANOTHER_NODE, transientKind } from './sharing.js';
-import type { Queue, QueueDefinition } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+} from './records.ts';
+import { ON_ANOTHER_NODE, transientKind } from './sharing.ts';
+import type { Queue, QueueDefinition } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /** Stops watching the registry. */
 type Unwatch = () => void;

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { HeadersIndex } from './headers-index.js';
-import { headersMatch } from './headers-match.js';
-import type { Binding } from '../model/types.js';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { HeadersIndex } from './headers-index.ts';
+import { headersMatch } from './headers-match.ts';
+import type { Binding } from '../model/types.ts';
 
 function binding(args: FieldTable, i: number): Binding {
   const destination = { kind: 'queue', name: `q${String(i)}` } as const;

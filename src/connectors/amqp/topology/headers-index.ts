@@ -1,6 +1,6 @@
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { conditionsOf, headersMatch, matchMode, valueKey } from './headers-match.js';
-import type { Binding } from '../model/types.js';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { conditionsOf, headersMatch, matchMode, valueKey } from './headers-match.ts';
+import type { Binding } from '../model/types.ts';
 
 /** The bucket for bindings without conditions, which no header can select. */
 const ALWAYS = '';

@@ -1,8 +1,8 @@
-import { fieldToJson } from '../mapping/json-headers.js';
-import { erlangType } from '../mapping/publish-properties.js';
-import type { FieldTable, FieldValue } from '../wire/field-table.js';
-import { erlangBinary } from '../wire/erlang-terms.js';
-import { ReplyError } from '../wire/reply.js';
+import { fieldToJson } from '../mapping/json-headers.ts';
+import { erlangType } from '../mapping/publish-properties.ts';
+import type { FieldTable, FieldValue } from '../wire/field-table.ts';
+import { erlangBinary } from '../wire/erlang-terms.ts';
+import { ReplyError } from '../wire/reply.ts';
 
 const MODES = ['all', 'any', 'all-with-x', 'any-with-x'] as const;
 type MatchMode = (typeof MODES)[number];

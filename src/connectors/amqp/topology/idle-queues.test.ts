@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { FieldTable } from '../wire/field-table.js';
-import { IdleQueues } from './idle-queues.js';
-import type { Queue } from '../model/types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { FieldTable } from '../wire/field-table.ts';
+import { IdleQueues } from './idle-queues.ts';
+import type { Queue } from '../model/types.ts';
 
 function queue(name: string, expiresMs: number | undefined): Queue {
   const effective: FieldTable = new Map(

@@ -1,10 +1,10 @@
-import { expiryCheckAt } from '../../../base/expiry.js';
-import { afterJump, type Clock } from '../../../base/clock.js';
-import { Scheduler, Timeouts } from '../../../base/scheduler.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import { integerOf } from '../mapping/queue-arguments.js';
-import type { Queue } from '../model/types.js';
-import { lastUsedAt } from '../../../core/queue-state.js';
+import { expiryCheckAt } from '../../../base/expiry.ts';
+import { afterJump, type Clock } from '../../../base/clock.ts';
+import { Scheduler, Timeouts } from '../../../base/scheduler.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { integerOf } from '../mapping/queue-arguments.ts';
+import type { Queue } from '../model/types.ts';
+import { lastUsedAt } from '../../../core/queue-state.ts';
 
 export interface IdleQueuesOptions {
   readonly clock: Clock;

@@ -1,17 +1,17 @@
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
-import { attachInternalSubscriptions, untilSubscribed } from '../../kit/resources/attach-subscriptions.js';
-import { INTERNAL_SUBSCRIPTION_KIND } from '../../kit/resources/route-records.js';
-import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
-import { EVERY_MESSAGE } from './binding-table.js';
-import { creationOf } from './channel-settings.js';
-import { resourceKey, queueChange, bindingChange } from './records.js';
-import { recorded, type Sharing } from './sharing.js';
-import type { Binding, ExchangeDefinition, QueueDefinition } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { attachInternalSubscriptions, untilSubscribed } from '../../kit/resources/attach-subscriptions.ts';
+import { INTERNAL_SUBSCRIPTION_KIND } from '../../kit/resources/route-records.ts';
+import type { QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.ts';
+import { EVERY_MESSAGE } from './binding-table.ts';
+import { creationOf } from './channel-settings.ts';
+import { resourceKey, queueChange, bindingChange } from './records.ts';
+import { recorded, type Sharing } from './sharing.ts';
+import type { Binding, ExchangeDefinition, QueueDefinition } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 const SUBSCRIPTION_ARGUMENTS: FieldTable = new Map([[EVERY_MESSAGE, { tag: 't', value: true }]]);
 

@@ -1,8 +1,8 @@
-import type { Names } from './name-locks.js';
-import { bindingKey } from './records.js';
-import type { Removal } from './removal.js';
-import type { Binding } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import type { Names } from './name-locks.ts';
+import { bindingKey } from './records.ts';
+import type { Removal } from './removal.ts';
+import type { Binding } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /**
  * Topology changes lock the names of their resources, so that unrelated changes run concurrently.

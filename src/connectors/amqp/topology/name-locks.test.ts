@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Names } from './name-locks.js';
-import { NameLocks } from './name-locks.js';
+import type { Names } from './name-locks.ts';
+import { NameLocks } from './name-locks.ts';
 
 function tick(): Promise<void> {
   return new Promise((resolve) => void setImmediate(resolve));

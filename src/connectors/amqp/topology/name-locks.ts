@@ -1,4 +1,4 @@
-import type { Change } from '../../../core/registry/types.js';
+import type { Change } from '../../../core/registry/types.ts';
 
 /** The locks that a change holds while it runs. */
 export interface Names {

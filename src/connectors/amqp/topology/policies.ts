@@ -1,17 +1,17 @@
-import { silentLog, type Log } from '../../../base/log.js';
-import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
-import { StepLimitError } from '../../../base/step-budget.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change, RegistryEntry } from '../../../core/registry/types.js';
-import type { IgnoredSettings } from '../mapping/ignored-settings.js';
-import { groupsFeature, updateOf } from './channel-settings.js';
-import { policyLock } from './lock-names.js';
-import { NameLocks, type Locks } from './name-locks.js';
-import type { Policy, PolicySide } from './policy-set.js';
-import type { PolicyRecord } from './records.js';
-import { OPERATOR_POLICY_KIND, POLICY_KIND, policyOfRecord, policyRecord, resourceKey } from './records.js';
-import type { Queue } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import { silentLog, type Log } from '../../../base/log.ts';
+import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.ts';
+import { StepLimitError } from '../../../base/step-budget.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change, RegistryEntry } from '../../../core/registry/types.ts';
+import type { IgnoredSettings } from '../mapping/ignored-settings.ts';
+import { groupsFeature, updateOf } from './channel-settings.ts';
+import { policyLock } from './lock-names.ts';
+import { NameLocks, type Locks } from './name-locks.ts';
+import type { Policy, PolicySide } from './policy-set.ts';
+import type { PolicyRecord } from './records.ts';
+import { OPERATOR_POLICY_KIND, POLICY_KIND, policyOfRecord, policyRecord, resourceKey } from './records.ts';
+import type { Queue } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /** Queues whose settings go into one change of the registry. */
 const QUEUES_PER_CHANGE = 1_000;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { PolicySet } from './policy-set.js';
+import { PolicySet } from './policy-set.ts';
 
 function policyFor(name: string, patterns: readonly string[]): string | undefined {
   const set = new PolicySet();

@@ -1,10 +1,10 @@
-import { silentLog, type Log } from '../../../base/log.js';
-import { REGEX_LIMITS } from '../../../base/regex/bounded-regex.js';
-import { StepBudget } from '../../../base/step-budget.js';
-import { appliesToType, mergedDefinition } from '../mapping/policy-definition.js';
-import { StoredPattern } from '../mapping/stored-pattern.js';
-import type { AppliedPolicies, PolicyDefinition, QueueType } from '../model/types.js';
-import { isInternalSubscriptionName } from '../../../core/channel-name.js';
+import { silentLog, type Log } from '../../../base/log.ts';
+import { REGEX_LIMITS } from '../../../base/regex/bounded-regex.ts';
+import { StepBudget } from '../../../base/step-budget.ts';
+import { appliesToType, mergedDefinition } from '../mapping/policy-definition.ts';
+import { StoredPattern } from '../mapping/stored-pattern.ts';
+import type { AppliedPolicies, PolicyDefinition, QueueType } from '../model/types.ts';
+import { isInternalSubscriptionName } from '../../../core/channel-name.ts';
 
 export const APPLY_TO = ['all', 'queues', 'exchanges', 'classic_queues', 'quorum_queues', 'streams'] as const;
 /** The kinds of resources that a policy applies to. */

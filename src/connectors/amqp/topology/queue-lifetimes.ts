@@ -1,10 +1,10 @@
-import type { Clock } from '../../../base/clock.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import { isKeptByShovel } from '../model/shovels.js';
-import type { Queue } from '../model/types.js';
-import { IdleQueues, lastUseOf } from './idle-queues.js';
-import type { QueueDeletion, Topology } from './topology.js';
-import type { Vhost } from './vhost.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { isKeptByShovel } from '../model/shovels.ts';
+import type { Queue } from '../model/types.ts';
+import { IdleQueues, lastUseOf } from './idle-queues.ts';
+import type { QueueDeletion, Topology } from './topology.ts';
+import type { Vhost } from './vhost.ts';
 
 export interface DeletionConditions extends Pick<
   QueueDeletion,

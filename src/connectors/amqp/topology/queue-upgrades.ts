@@ -1,13 +1,13 @@
 // Brings the queues that an earlier release or configuration has stored up to date.
-import type { Log } from '../../../base/log.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
-import { upgradeOf } from './channel-settings.js';
-import { delayQueueChanges } from './stream-delays.js';
-import { inParts } from './transient.js';
-import type { Topology } from './topology.js';
-import type { Queue } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import type { Log } from '../../../base/log.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { upgradeOf } from './channel-settings.ts';
+import { delayQueueChanges } from './stream-delays.ts';
+import { inParts } from './transient.ts';
+import type { Topology } from './topology.ts';
+import type { Queue } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 interface Parts {
   readonly topology: Topology;

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { percentEncode } from '../../../base/percent.js';
-import { type FieldTable, decodeTable, encodeTable } from '../wire/field-table.js';
-import type { ApplyTo, Policy } from './policy-set.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { percentEncode } from '../../../base/percent.ts';
+import { type FieldTable, decodeTable, encodeTable } from '../wire/field-table.ts';
+import type { ApplyTo, Policy } from './policy-set.ts';
 import type {
   Binding,
   ExchangeDefinition,
@@ -10,8 +10,8 @@ import type {
   PolicyDefinition,
   QueueDefinition,
   QueueType,
-} from '../model/types.js';
-import type { Change } from '../../../core/registry/types.js';
+} from '../model/types.ts';
+import type { Change } from '../../../core/registry/types.ts';
 
 export const VHOST_KIND = 'amqp.vhost';
 export const QUEUE_KIND = 'amqp.queue';

@@ -1,8 +1,8 @@
-import type { Change } from '../../../core/registry/types.js';
-import { BINDING_KIND, bindingKey, EXCHANGE_KIND, resourceKey } from './records.js';
-import { recorded, type Sharing } from './sharing.js';
-import type { Binding, Exchange } from '../model/types.js';
-import type { Vhost } from './vhost.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { BINDING_KIND, bindingKey, EXCHANGE_KIND, resourceKey } from './records.ts';
+import { recorded, type Sharing } from './sharing.ts';
+import type { Binding, Exchange } from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
 
 /** Everything that must be removed together with some bindings. */
 export interface Removal {

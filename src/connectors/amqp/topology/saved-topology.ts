@@ -1,9 +1,9 @@
-import { sameTable } from './headers-match.js';
-import type { Topology } from './topology.js';
-import type { Binding, ExchangeDefinition, Queue, QueueDefinition, QueueType } from '../model/types.js';
-import { Vhost } from './vhost.js';
-import { BINDING_KIND, bindingKey, QUEUE_KIND, resourceKey } from './records.js';
-import type { SavedResources } from '../../kit/connector.js';
+import { sameTable } from './headers-match.ts';
+import type { Topology } from './topology.ts';
+import type { Binding, ExchangeDefinition, Queue, QueueDefinition, QueueType } from '../model/types.ts';
+import { Vhost } from './vhost.ts';
+import { BINDING_KIND, bindingKey, QUEUE_KIND, resourceKey } from './records.ts';
+import type { SavedResources } from '../../kit/connector.ts';
 
 type KeptQueues = ReadonlyMap<Queue, readonly Binding[]>;
 

@@ -1,5 +1,5 @@
-import type { Change } from '../../../core/registry/types.js';
-import { NO_LOCKS, type Locks } from './name-locks.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { NO_LOCKS, type Locks } from './name-locks.ts';
 
 /** The start of the registry kinds that a restart of the whole broker empties. Only a cluster with several partitions writes them. */
 export const TRANSIENT = 'amqp.transient.';

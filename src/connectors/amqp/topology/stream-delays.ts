@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { BrokerView } from '../../../core/broker-api.js';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { DeadLetterRouter } from '../../../core/dead-letter-types.js';
-import type { Change } from '../../../core/registry/types.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import { DELAY_QUEUE_SUFFIX } from '../mapping/event-view.js';
-import type { Queue } from '../model/types.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { channelName, type ChannelName } from '../../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { DeadLetterRouter } from '../../../core/dead-letter-types.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import { DELAY_QUEUE_SUFFIX } from '../mapping/event-view.ts';
+import type { Queue } from '../model/types.ts';
 
 /*
  * A log cannot delay messages, so each stream has a delay queue without consumers. A delayed

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { TopicTrie } from './topic-trie.js';
-import type { Binding } from '../model/types.js';
+import { TopicTrie } from './topic-trie.ts';
+import type { Binding } from '../model/types.ts';
 
 function matches([first, ...pattern]: readonly string[], key: readonly string[]): boolean {
   if (first === undefined) return key.length === 0;

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import { TopicTrie } from './topic-trie.js';
-import type { Binding } from '../model/types.js';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
+import { TopicTrie } from './topic-trie.ts';
+import type { Binding } from '../model/types.ts';
 
 function binding(routingKey: string, queue = 'q'): Binding {
   const destination = { kind: 'queue', name: queue } as const;

@@ -1,4 +1,4 @@
-import type { Binding } from '../model/types.js';
+import type { Binding } from '../model/types.ts';
 
 /** Walking can visit a node once for each word of the key, so longer keys use `matchLongKey`. */
 const WALKED_WORDS_MAX = 8;

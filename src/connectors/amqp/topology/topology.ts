@@ -1,21 +1,21 @@
-import type { Clock } from '../../../base/clock.js';
-import { silentLog, type Log } from '../../../base/log.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { IgnoredSettings } from '../mapping/ignored-settings.js';
-import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { MODULUS_HASH, useStoreFeature } from '../../../core/ports/store-features.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { routingTypeOf } from '../model/types.js';
-import type { RabbitMqRules } from '../rabbitmq-versions.js';
-import { hasRoute } from '../../../core/queue-state.js';
-import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.js';
-import { sameTable } from './headers-match.js';
-import { followResources, followVhosts } from './followed-records.js';
-import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.js';
-import { type Names, NameLocks } from './name-locks.js';
-import { Policies } from './policies.js';
-import { type Removal, removalOf } from './removal.js';
+import type { Clock } from '../../../base/clock.ts';
+import { silentLog, type Log } from '../../../base/log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { IgnoredSettings } from '../mapping/ignored-settings.ts';
+import type { QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { MODULUS_HASH, useStoreFeature } from '../../../core/ports/store-features.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { routingTypeOf } from '../model/types.ts';
+import type { RabbitMqRules } from '../rabbitmq-versions.ts';
+import { hasRoute } from '../../../core/queue-state.ts';
+import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.ts';
+import { sameTable } from './headers-match.ts';
+import { followResources, followVhosts } from './followed-records.ts';
+import { bindingNames, covers, exchangeLock, queueLock, removalNames, policyLock } from './lock-names.ts';
+import { type Names, NameLocks } from './name-locks.ts';
+import { Policies } from './policies.ts';
+import { type Removal, removalOf } from './removal.ts';
 import {
   bindingChange,
   bindingKey,
@@ -24,8 +24,8 @@ import {
   QUEUE_KIND,
   queueChange,
   resourceKey,
-} from './records.js';
-import { recorded, UNSHARED, type Sharing } from './sharing.js';
+} from './records.ts';
+import { recorded, UNSHARED, type Sharing } from './sharing.ts';
 import {
   type Binding,
   type Exchange,
@@ -34,14 +34,14 @@ import {
   type Queue,
   type QueueDefinition,
   isDelayed,
-} from '../model/types.js';
-import type { Vhost } from './vhost.js';
-import { Traffic } from '../model/message-counts.js';
-import { Vhosts } from './vhosts.js';
-import { InternalSubscriptions } from './internal-subscriptions.js';
-import type { Change } from '../../../core/registry/types.js';
-import type { IdSource } from '../../../base/ids.js';
-import { consumedRecords } from './transient.js';
+} from '../model/types.ts';
+import type { Vhost } from './vhost.ts';
+import { Traffic } from '../model/message-counts.ts';
+import { Vhosts } from './vhosts.ts';
+import { InternalSubscriptions } from './internal-subscriptions.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import { consumedRecords } from './transient.ts';
 
 export interface TopologyParts {
   readonly broker: Broker;

@@ -1,7 +1,7 @@
-import { percentEncode } from '../../../base/percent.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
-import type { Identity } from '../model/clients.js';
+import { percentEncode } from '../../../base/percent.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.ts';
+import type { Identity } from '../model/clients.ts';
 import {
   BINDING_KIND,
   EXCHANGE_KIND,
@@ -9,10 +9,10 @@ import {
   VHOST_KIND,
   resourceKey,
   type QueueRecord,
-} from './records.js';
-import { TRANSIENT, transientKind, MEMBERSHIP } from './sharing.js';
-import type { Vhost } from './vhost.js';
-import type { Broker } from '../../../core/broker-api.js';
+} from './records.ts';
+import { TRANSIENT, transientKind, MEMBERSHIP } from './sharing.ts';
+import type { Vhost } from './vhost.ts';
+import type { Broker } from '../../../core/broker-api.ts';
 
 /** One change is one step of the event loop. */
 const RECORDS_PER_CHANGE = 250;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { type FieldTable, type FieldValue, EMPTY_TABLE, stringField } from '../wire/field-table.js';
-import type { Binding, ExchangeType } from '../model/types.js';
-import { Vhost } from './vhost.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { type FieldTable, type FieldValue, EMPTY_TABLE, stringField } from '../wire/field-table.ts';
+import type { Binding, ExchangeType } from '../model/types.ts';
+import { Vhost } from './vhost.ts';
 
 const BINDINGS = 100_000;
 const LOOKUPS = 2_000;

@@ -1,13 +1,13 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { UNVERSIONED, type RabbitMqRules } from '../rabbitmq-versions.js';
-import { EMPTY_TABLE } from '../wire/field-table.js';
-import type { Properties } from '../wire/properties.js';
-import { effectiveArguments } from '../mapping/policy-definition.js';
-import { queueTypeOf } from '../mapping/queue-type.js';
-import { BindingTable, type BindingList } from './binding-table.js';
-import { sameTable } from './headers-match.js';
-import { PolicySet, type PolicySide } from './policy-set.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { UNVERSIONED, type RabbitMqRules } from '../rabbitmq-versions.ts';
+import { EMPTY_TABLE } from '../wire/field-table.ts';
+import type { Properties } from '../wire/properties.ts';
+import { effectiveArguments } from '../mapping/policy-definition.ts';
+import { queueTypeOf } from '../mapping/queue-type.ts';
+import { BindingTable, type BindingList } from './binding-table.ts';
+import { sameTable } from './headers-match.ts';
+import { PolicySet, type PolicySide } from './policy-set.ts';
 import type {
   Binding,
   Destination,
@@ -20,9 +20,9 @@ import type {
   QueueDefinition,
   QueueType,
   Tracer,
-} from '../model/types.js';
-import { routingTypeOf } from '../model/types.js';
-import { MessageCounts, type ExchangeCounts } from '../model/message-counts.js';
+} from '../model/types.ts';
+import { routingTypeOf } from '../model/types.ts';
+import { MessageCounts, type ExchangeCounts } from '../model/message-counts.ts';
 
 /** Exchanges that every virtual host has, with their types. The default exchange `''` is not among them: it has no bindings. */
 const SYSTEM_EXCHANGES: readonly (readonly [string, ExchangeType, boolean])[] = [

@@ -1,16 +1,16 @@
-import { percentEncode } from '../../../base/percent.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { AMQP_LIMITS } from '../config.js';
-import { ReplyError } from '../wire/reply.js';
-import { VHOST_KIND, type VhostRecord } from './records.js';
-import { recorded, type Sharing } from './sharing.js';
-import type { BridgeQueue, Queue } from '../model/types.js';
-import { Vhost, type VhostRules } from './vhost.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { InternalSubscriptions } from './internal-subscriptions.js';
-import type { Change } from '../../../core/registry/types.js';
-import { TRANSIENT_VHOSTS, vhostChange } from './transient.js';
+import { percentEncode } from '../../../base/percent.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { VHOST_KIND, type VhostRecord } from './records.ts';
+import { recorded, type Sharing } from './sharing.ts';
+import type { BridgeQueue, Queue } from '../model/types.ts';
+import { Vhost, type VhostRules } from './vhost.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { InternalSubscriptions } from './internal-subscriptions.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { TRANSIENT_VHOSTS, vhostChange } from './transient.ts';
 
 interface VhostParts extends VhostRules {
   /** The default of quorum queues; -1 means none. */

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/clock.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { Drop } from '../../../core/drop-reasons.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
 
 interface Host {
   readonly events: MessageEvents;

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { MissedRoute, MissedRoutes } from '../../../core/ports/observer.js';
-import { channelOf, type QueueChannelMapping } from '../mapping/queue-channel.js';
-import { type PublishProperties, keysOf } from '../mapping/publish-properties.js';
-import { headersMiss, keyComparer, type Miss } from '../topology/binding-misses.js';
-import type { BindingList } from '../topology/binding-table.js';
-import { isHashing, routingTypeOf, type Binding, type Exchange, type Queue } from '../model/types.js';
-import type { Vhost } from '../topology/vhost.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.js';
-import { decodeProperties } from '../wire/properties.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { MissedRoute, MissedRoutes } from '../../../core/ports/observer.ts';
+import { channelOf, type QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { type PublishProperties, keysOf } from '../mapping/publish-properties.ts';
+import { headersMiss, keyComparer, type Miss } from '../topology/binding-misses.ts';
+import type { BindingList } from '../topology/binding-table.ts';
+import { isHashing, routingTypeOf, type Binding, type Exchange, type Queue } from '../model/types.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { EMPTY_TABLE, type FieldTable } from '../wire/field-table.ts';
+import { decodeProperties } from '../wire/properties.ts';
 
 /** How many bindings the trace of one publish names. The rest are counted. */
 const NAMED_MAX = 5;

@@ -1,19 +1,19 @@
-import type { Clock } from '../../../base/clock.js';
-import { clientFor } from '../access/access-policy.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Provenance } from '../../../core/message.js';
-import type { DropEvent, MessageEvent, MissedRoutes } from '../../../core/ports/observer.js';
-import { newEvent } from '../../../core/ports/observer.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import { REPLY_QUEUE } from '../topology/direct-replies.js';
-import { headersOf, PublishContent } from '../mapping/event-view.js';
-import { type PublishProperties, keysOf } from '../mapping/publish-properties.js';
-import { routingTypeOf, type Exchange, type Queue } from '../model/types.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import { decodeProperties } from '../wire/properties.js';
-import { addresseeOf, knownNames, type RefusalHost } from './refused-publishes.js';
-import { missedBindings } from './missed-bindings.js';
+import type { Clock } from '../../../base/clock.ts';
+import { clientFor } from '../access/access-policy.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Provenance } from '../../../core/message.ts';
+import type { DropEvent, MessageEvent, MissedRoutes } from '../../../core/ports/observer.ts';
+import { newEvent } from '../../../core/ports/observer.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import { REPLY_QUEUE } from '../topology/direct-replies.ts';
+import { headersOf, PublishContent } from '../mapping/event-view.ts';
+import { type PublishProperties, keysOf } from '../mapping/publish-properties.ts';
+import { routingTypeOf, type Exchange, type Queue } from '../model/types.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import { decodeProperties } from '../wire/properties.ts';
+import { addresseeOf, knownNames, type RefusalHost } from './refused-publishes.ts';
+import { missedBindings } from './missed-bindings.ts';
 
 /** The maximum number of characters of a message's headers that are quoted in a drop reason. */
 const HEADERS_CHARS_MAX = 500;

@@ -1,19 +1,19 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { clientFor, type AccessPolicy } from '../access/access-policy.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { MessageContent, MessageEvents } from '../../../core/ports/observer.js';
-import type { Clients } from '../../kit/access/clients.js';
-import type { KnownNames } from '../../kit/refusals/nearest-name.js';
-import type { Identity } from '../model/clients.js';
-import { channelOf } from '../mapping/queue-channel.js';
-import { REPLY_QUEUE } from '../topology/direct-replies.js';
-import { publishedContent } from '../mapping/event-view.js';
-import { decodeRoute, partsOf } from '../mapping/message-origin.js';
-import type { Topology } from '../topology/topology.js';
-import type { Vhost } from '../topology/vhost.js';
-import { ReplyError } from '../wire/reply.js';
-import { decodeProperties } from '../wire/properties.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { clientFor, type AccessPolicy } from '../access/access-policy.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { MessageContent, MessageEvents } from '../../../core/ports/observer.ts';
+import type { Clients } from '../../kit/access/clients.ts';
+import type { KnownNames } from '../../kit/refusals/nearest-name.ts';
+import type { Identity } from '../model/clients.ts';
+import { channelOf } from '../mapping/queue-channel.ts';
+import { REPLY_QUEUE } from '../topology/direct-replies.ts';
+import { publishedContent } from '../mapping/event-view.ts';
+import { decodeRoute, partsOf } from '../mapping/message-origin.ts';
+import type { Topology } from '../topology/topology.ts';
+import type { Vhost } from '../topology/vhost.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { decodeProperties } from '../wire/properties.ts';
 
 export interface RefusalHost {
   readonly events: MessageEvents;

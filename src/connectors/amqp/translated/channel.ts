@@ -1,17 +1,17 @@
-import type { AmqpChannel } from '../channel/amqp-channel.js';
-import type { DeliveredContent } from '../topology/direct-replies.js';
-import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.js';
-import type { SettleHow } from '../channel/host.js';
-import type { Unacked } from '../channel/unacked.js';
-import type { OpenSession } from '../connection/open-session.js';
-import { reportRefusedPublish } from '../tracing/refused-publishes.js';
-import { replyErrorOf } from '../errors.js';
-import { encodeRoute } from '../mapping/message-origin.js';
-import type { PublishMethod } from '../wire/command-reader.js';
-import type { Method, MethodArgs, MethodName } from '../wire/methods.js';
-import { ReplyError, type ReplyCode } from '../wire/reply.js';
-import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.js';
-import type { IncomingPublish } from '../publishing/publisher.js';
+import type { AmqpChannel } from '../channel/amqp-channel.ts';
+import type { DeliveredContent } from '../topology/direct-replies.ts';
+import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.ts';
+import type { SettleHow } from '../channel/host.ts';
+import type { Unacked } from '../channel/unacked.ts';
+import type { OpenSession } from '../connection/open-session.ts';
+import { reportRefusedPublish } from '../tracing/refused-publishes.ts';
+import { replyErrorOf } from '../errors.ts';
+import { encodeRoute } from '../mapping/message-origin.ts';
+import type { PublishMethod } from '../wire/command-reader.ts';
+import type { Method, MethodArgs, MethodName } from '../wire/methods.ts';
+import { ReplyError, type ReplyCode } from '../wire/reply.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
+import type { IncomingPublish } from '../publishing/publisher.ts';
 
 export interface ChannelDelivery {
   readonly consumerTag: string;

@@ -1,24 +1,24 @@
 import type { Socket } from 'node:net';
-import { holderOf, type Holder } from '../../../base/memory/holder.js';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { peerAddress } from '../../../transport/net/client-connection.js';
-import { isSecure } from '../../../transport/net/tls-gate.js';
-import type { Identity } from '../model/clients.js';
-import type { ClientWriter } from '../channel/client-writer.js';
-import type { Consumer } from '../channel/consuming/consumer.js';
-import { AMQP_LIMITS } from '../config.js';
-import { admitToVhost } from '../connection/admission.js';
-import { endpointsOf, type ConnectionEndpoints, type ConnectionInfo } from '../connection/connection-info.js';
-import type { ConnectionContext, OpenConnection } from '../connection/context.js';
-import { LoginLease } from '../connection/login-lease.js';
-import { OpenSession, type SessionLine } from '../connection/open-session.js';
-import { isTransient, replyErrorOf } from '../errors.js';
-import type { FieldTable } from '../wire/field-table.js';
-import type { Method } from '../wire/methods.js';
-import { ReplyError } from '../wire/reply.js';
-import { TranslatedChannel, type ChannelEvents } from './channel.js';
-import { inputOf, type PauseReason } from '../../../transport/net/connection-input.js';
-import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import { holderOf, type Holder } from '../../../base/memory/holder.ts';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { peerAddress } from '../../../transport/net/client-connection.ts';
+import { isSecure } from '../../../transport/net/tls-gate.ts';
+import type { Identity } from '../model/clients.ts';
+import type { ClientWriter } from '../channel/client-writer.ts';
+import type { Consumer } from '../channel/consuming/consumer.ts';
+import { AMQP_LIMITS } from '../config.ts';
+import { admitToVhost } from '../connection/admission.ts';
+import { endpointsOf, type ConnectionEndpoints, type ConnectionInfo } from '../connection/connection-info.ts';
+import type { ConnectionContext, OpenConnection } from '../connection/context.ts';
+import { LoginLease } from '../connection/login-lease.ts';
+import { OpenSession, type SessionLine } from '../connection/open-session.ts';
+import { isTransient, replyErrorOf } from '../errors.ts';
+import type { FieldTable } from '../wire/field-table.ts';
+import type { Method } from '../wire/methods.ts';
+import { ReplyError } from '../wire/reply.ts';
+import { TranslatedChannel, type ChannelEvents } from './channel.ts';
+import { inputOf, type PauseReason } from '../../../transport/net/connection-input.ts';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 
 /** The connection of another protocol, as the AMQP 0-9-1 model needs it. */
 export interface ClientLine {

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { ReplyError } from './reply.js';
+import { ReplyError } from './reply.ts';
 
 /**
  * Thrown when a value runs past the end of `reader`. Its code is 502, which a caller may replace

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CommandReader } from './command-reader.js';
-import type { CommandSink, PublishMethod } from './command-reader.js';
-import { FrameParser } from './frame-parser.js';
-import { FRAME_END, HEARTBEAT_FRAME } from './frames.js';
-import { FrameWriter } from './frame-writer.js';
-import { encodeMethod } from './method-codec.js';
-import type { Method } from './methods.js';
-import { encodeProperties } from './properties.js';
-import { ReplyError } from './reply.js';
+import { CommandReader } from './command-reader.ts';
+import type { CommandSink, PublishMethod } from './command-reader.ts';
+import { FrameParser } from './frame-parser.ts';
+import { FRAME_END, HEARTBEAT_FRAME } from './frames.ts';
+import { FrameWriter } from './frame-writer.ts';
+import { encodeMethod } from './method-codec.ts';
+import type { Method } from './methods.ts';
+import { encodeProperties } from './properties.ts';
+import { ReplyError } from './reply.ts';
 
 const FRAME_MAX = 4096;
 

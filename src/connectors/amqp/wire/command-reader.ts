@@ -1,12 +1,12 @@
-import { NumberMap } from '../../../base/number-map.js';
-import type { BodyClaim } from '../../../base/body-budget.js';
-import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.js';
-import type { FrameSink } from './frame-parser.js';
-import { readLong, readLongLong, readShort } from './integers.js';
-import { decodeMethod } from './method-codec.js';
-import { shapeOf, type Method, type MethodArgs } from './methods.js';
-import { ReplyError } from './reply.js';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { BodyClaim } from '../../../base/body-budget.ts';
+import { GrowingBuffer } from '../../../base/growing-buffer.ts';
+import { CLASS_BASIC, CONTENT_HEADER_FIXED_BYTES } from './frames.ts';
+import type { FrameSink } from './frame-parser.ts';
+import { readLong, readLongLong, readShort } from './integers.ts';
+import { decodeMethod } from './method-codec.ts';
+import { shapeOf, type Method, type MethodArgs } from './methods.ts';
+import { ReplyError } from './reply.ts';
 
 /** The method of a publish: its arguments, and exchange and key as they stood on the wire. */
 export interface PublishMethod {

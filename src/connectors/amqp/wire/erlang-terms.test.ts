@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { erlangBinary, erlangFloat } from './erlang-terms.js';
+import { erlangBinary, erlangFloat } from './erlang-terms.ts';
 
 it('numbers are printed as Erlang prints them', () => {
   const printed: Readonly<Record<string, number>> = {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { WireReader } from './bytes.js';
+import { WireReader } from './bytes.ts';
 import {
   decodeTable,
   encodeTable,
@@ -8,10 +8,10 @@ import {
   skipValue,
   stringField,
   TABLE_DEPTH_MAX,
-} from './field-table.js';
-import type { FieldTable } from './field-table.js';
-import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
+} from './field-table.ts';
+import type { FieldTable } from './field-table.ts';
+import { ReplyError } from './reply.ts';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.ts';
 
 describe('field table codec', () => {
   it('writes golden bytes, one of every type', () => {

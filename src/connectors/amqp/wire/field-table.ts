@@ -1,5 +1,5 @@
-import { WireReader, WireWriter } from './bytes.js';
-import { ReplyError } from './reply.js';
+import { WireReader, WireWriter } from './bytes.ts';
+import { ReplyError } from './reply.ts';
 
 /**
  * A value of a field table with its wire type tag (RabbitMQ's errata types), so that it is written back as it came:

@@ -1,5 +1,5 @@
-import type { Slice } from '../../../base/slices.js';
-import { erlangBinary } from './erlang-terms.js';
+import type { Slice } from '../../../base/slices.ts';
+import { erlangBinary } from './erlang-terms.ts';
 import {
   CONTENT_HEADER_FIXED_BYTES,
   FRAME_BODY,
@@ -11,9 +11,9 @@ import {
   FRAME_START_SIZE,
   FRAME_OVERHEAD,
   METHOD_ID_BYTES,
-} from './frames.js';
-import { readLong, readShort } from './integers.js';
-import { ReplyError } from './reply.js';
+} from './frames.ts';
+import { readLong, readShort } from './integers.ts';
+import { ReplyError } from './reply.ts';
 
 const NO_BYTES = new Uint8Array(0);
 /** The number of bytes of a malformed frame that its error quotes. */

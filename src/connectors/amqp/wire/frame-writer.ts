@@ -1,4 +1,4 @@
-import { WireWriter } from './bytes.js';
+import { WireWriter } from './bytes.ts';
 import {
   ACK_BYTES,
   ACK_ID,
@@ -10,10 +10,10 @@ import {
   FRAME_HEADER_BYTES,
   FRAME_METHOD,
   FRAME_OVERHEAD,
-} from './frames.js';
-import { writeLong, writeShort } from './integers.js';
-import { writeMethod } from './method-codec.js';
-import type { MethodArgs, MethodName } from './methods.js';
+} from './frames.ts';
+import { writeLong, writeShort } from './integers.ts';
+import { writeMethod } from './method-codec.ts';
+import type { MethodArgs, MethodName } from './methods.ts';
 
 /**
  * Bodies up to this size are copied into the write buffer. Larger ones go to the socket without a

@@ -2,13 +2,13 @@ import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_TABLE, stringField } from './field-table.js';
-import type { FieldTable } from './field-table.js';
-import { decodeMethod, encodeMethod } from './method-codec.js';
-import type { FieldType, MethodName } from './methods.js';
-import { METHODS, methodNamed, shapeOf } from './methods.js';
-import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
+import { EMPTY_TABLE, stringField } from './field-table.ts';
+import type { FieldTable } from './field-table.ts';
+import { decodeMethod, encodeMethod } from './method-codec.ts';
+import type { FieldType, MethodName } from './methods.ts';
+import { METHODS, methodNamed, shapeOf } from './methods.ts';
+import { ReplyError } from './reply.ts';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.ts';
 
 function problem(run: () => unknown): ReplyError {
   try {

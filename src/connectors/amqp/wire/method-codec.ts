@@ -1,11 +1,11 @@
-import { EndOfBytes, WireReader, WireWriter } from './bytes.js';
-import type { FieldTable } from './field-table.js';
-import { readTable, writeTable } from './field-table.js';
-import type { FieldType, Method, MethodArgs, MethodName } from './methods.js';
-import { ACK_BYTES, ACK_ID, METHOD_ID_BYTES } from './frames.js';
-import { readLong, readLongLong } from './integers.js';
-import { methodNamed, shapeOf } from './methods.js';
-import { ReplyError } from './reply.js';
+import { EndOfBytes, WireReader, WireWriter } from './bytes.ts';
+import type { FieldTable } from './field-table.ts';
+import { readTable, writeTable } from './field-table.ts';
+import type { FieldType, Method, MethodArgs, MethodName } from './methods.ts';
+import { ACK_BYTES, ACK_ID, METHOD_ID_BYTES } from './frames.ts';
+import { readLong, readLongLong } from './integers.ts';
+import { methodNamed, shapeOf } from './methods.ts';
+import { ReplyError } from './reply.ts';
 
 /**
  * Reads the payload of a method frame, which holds both ids at least. 503 for unknown ids, 501 for arguments too short or with bytes behind them,

@@ -1,4 +1,4 @@
-import type { FieldTable } from './field-table.js';
+import type { FieldTable } from './field-table.ts';
 
 /** How each field type looks in TypeScript. `longlong` is a number: exact up to 2^53. */
 interface FieldTypes {

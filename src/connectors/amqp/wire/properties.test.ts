@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_TABLE, encodeTable, stringField } from './field-table.js';
-import { decodeProperties, encodeProperties, NO_PROPERTIES } from './properties.js';
-import type { Properties } from './properties.js';
-import { scanProperties } from './property-scan.js';
-import { ReplyError } from './reply.js';
-import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.js';
+import { EMPTY_TABLE, encodeTable, stringField } from './field-table.ts';
+import { decodeProperties, encodeProperties, NO_PROPERTIES } from './properties.ts';
+import type { Properties } from './properties.ts';
+import { scanProperties } from './property-scan.ts';
+import { ReplyError } from './reply.ts';
+import { anyTable } from '../../../../test/support/protocol-helpers/amqp-tables.ts';
 
 const text = fc.string({ maxLength: 30 });
 const anyProperties: fc.Arbitrary<Properties> = fc.record(

@@ -1,6 +1,6 @@
-import { WireReader, WireWriter } from './bytes.js';
-import { readTable, writeTable, type FieldTable } from './field-table.js';
-import { ReplyError } from './reply.js';
+import { WireReader, WireWriter } from './bytes.ts';
+import { readTable, writeTable, type FieldTable } from './field-table.ts';
+import { ReplyError } from './reply.ts';
 
 /** Basic properties; absent ones are undefined. An empty headers table and no table are different things. */
 export interface Properties {

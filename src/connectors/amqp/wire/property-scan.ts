@@ -1,7 +1,7 @@
-import { WireReader } from './bytes.js';
-import { readValue, skipValue, type FieldValue } from './field-table.js';
-import { readFlags } from './properties.js';
-import { ReplyError } from './reply.js';
+import { WireReader } from './bytes.ts';
+import { readValue, skipValue, type FieldValue } from './field-table.ts';
+import { readFlags } from './properties.ts';
+import { ReplyError } from './reply.ts';
 
 /** What a publish needs to know of its properties, read without decoding the rest. */
 export interface PropertyScan {

@@ -1,4 +1,4 @@
-import { PROTOCOL_HEADER } from './frames.js';
+import { PROTOCOL_HEADER } from './frames.ts';
 
 /** Versions that are answered with 0-9-1: itself, and how older clients ask for 0-9 and 0-8. */
 const VERSIONS: readonly string[] = ['\x00\x00\x09\x01', '\x01\x01\x00\x09', '\x01\x01\x08\x00'];

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { QueueChannelMapping } from '../mapping/queue-channel.js';
-import { ReplyError } from './reply.js';
+import { QueueChannelMapping } from '../mapping/queue-channel.ts';
+import { ReplyError } from './reply.ts';
 
 const mapping = new QueueChannelMapping({ defaultVhost: 'default', strict: true });
 const RULE =

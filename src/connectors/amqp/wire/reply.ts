@@ -1,4 +1,4 @@
-import { fitReplyText } from './reply-text.js';
+import { fitReplyText } from './reply-text.ts';
 
 /** Reply codes with the names RabbitMQ puts before its texts (AMQP 0-9-1 §1.2 and its errata). */
 export const REPLY_NAMES = {

@@ -1,15 +1,15 @@
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { Service } from '../shared/errors.js';
-import { optionalInteger, optionalText } from '../shared/calls/input.js';
-import { FIFO_SUFFIX, ledgerChannel } from '../shared/names.js';
-import type { Call } from '../shared/calls/operation.js';
-import { queueOf } from '../sqs/queues/queue-registry.js';
-import { AwsError } from '../wire/error.js';
-import { keyOf } from '../shared/namespaces.js';
-import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.js';
-import { resourceKeyOf, topicOf } from '../sns/arn.js';
-import type { TopicContext } from '../sns/topics/topic-registry.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.ts';
+import type { Service } from '../shared/errors.ts';
+import { optionalInteger, optionalText } from '../shared/calls/input.ts';
+import { FIFO_SUFFIX, ledgerChannel } from '../shared/names.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { queueOf } from '../sqs/queues/queue-registry.ts';
+import { AwsError } from '../wire/error.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import { queueOfArn, readMoveTaskHandle } from '../sqs/redrive/move-task-handle.ts';
+import { resourceKeyOf, topicOf } from '../sns/arn.ts';
+import type { TopicContext } from '../sns/topics/topic-registry.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 /** Where a request must run in a cluster. */
 export interface Route {

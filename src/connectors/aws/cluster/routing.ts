@@ -1,19 +1,19 @@
-import { within } from '../../../base/within.js';
-import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../../core/errors.js';
-import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
-import { Forwarder } from '../../kit/forwarding/forwarder.js';
-import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import type { Service } from '../shared/errors.js';
-import { queueChannel } from '../shared/names.js';
-import type { Call } from '../shared/calls/operation.js';
-import type { Exchange } from '../requests/request-call.js';
-import { routeOf, type Route } from './routes.js';
-import { takingFrom } from '../../../transport/net/consumer-connection.js';
-import type { EndpointContext } from '../requests/context.js';
-import type { TopicContext } from '../sns/topics/topic-registry.js';
-import type { Clock } from '../../../base/clock.js';
-import { timeShortPoll } from '../sqs/receiving/short-polls.js';
+import { within } from '../../../base/within.ts';
+import { BrokerError, isOutage, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.ts';
+import { Forwarder } from '../../kit/forwarding/forwarder.ts';
+import { decodeAnswer, encodeRequest, ForwardedExchange } from '../../kit/forwarding/http.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import type { Service } from '../shared/errors.ts';
+import { queueChannel } from '../shared/names.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import type { Exchange } from '../requests/request-call.ts';
+import { routeOf, type Route } from './routes.ts';
+import { takingFrom } from '../../../transport/net/consumer-connection.ts';
+import type { EndpointContext } from '../requests/context.ts';
+import type { TopicContext } from '../sns/topics/topic-registry.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { timeShortPoll } from '../sqs/receiving/short-polls.ts';
 
 /** A request that has been authenticated, parsed and authorized. */
 interface AdmittedRequest {

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { declaredQueues, declaredTopics } from './sqs-sns-schema.js';
-import { declaredBuses, declaredDestinations } from './events-schema.js';
-import { allowListSetting } from '../../../transport/outgoing/allow-list-setting.js';
+import { declaredQueues, declaredTopics } from './sqs-sns-schema.ts';
+import { declaredBuses, declaredDestinations } from './events-schema.ts';
+import { allowListSetting } from '../../../transport/outgoing/allow-list-setting.ts';
 import {
   choiceSetting,
   commaListSetting,
@@ -14,10 +14,10 @@ import {
   setting,
   switchSetting,
   wholeSetting,
-} from '../../../input/schemas/settings.js';
-import { httpUrl, structure, textLike } from '../../../input/schemas/shapes.js';
-import { accountIdText, NO_REGION, regionText, type Namespace } from './namespace-schema.js';
-import { declaredScheduleGroups, declaredSchedules } from './scheduler-schema.js';
+} from '../../../input/schemas/settings.ts';
+import { httpUrl, structure, textLike } from '../../../input/schemas/shapes.ts';
+import { accountIdText, NO_REGION, regionText, type Namespace } from './namespace-schema.ts';
+import { declaredScheduleGroups, declaredSchedules } from './scheduler-schema.ts';
 
 /** The points of strict mode that `CONNECTORS_AWS_LENIENT` decides together. */
 export const LENIENT_POINTS: readonly string[] = [

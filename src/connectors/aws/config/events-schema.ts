@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, writtenWith } from '../../../input/files/form.js';
-import { declarationsSetting, listSetting } from '../../../input/schemas/settings.js';
-import { filledText, httpUrl, structure, jsonAsText, tableOf, whole } from '../../../input/schemas/shapes.js';
-import { accountIdText, regionText } from './namespace-schema.js';
+import { PLAIN_NAME, writtenAs, writtenWith } from '../../../input/files/form.ts';
+import { declarationsSetting, listSetting } from '../../../input/schemas/settings.ts';
+import { filledText, httpUrl, structure, jsonAsText, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import { accountIdText, regionText } from './namespace-schema.ts';
 
 /** JSON, written as text or as a map. The operations check its content. */
 const jsonText = writtenAs(jsonAsText('must be JSON text or a map'), 'any');

@@ -1,4 +1,4 @@
-import { textLike } from '../../../input/schemas/shapes.js';
+import { textLike } from '../../../input/schemas/shapes.ts';
 
 export const REGION = /^[a-z0-9-]{1,64}$/;
 export const ACCOUNT_ID = /^\d{12}$/;

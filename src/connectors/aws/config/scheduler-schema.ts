@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { writtenAs, writtenWith } from '../../../input/files/form.js';
-import { declarationsSetting } from '../../../input/schemas/settings.js';
-import { filledText, structure, jsonAsText, tableOf, whole } from '../../../input/schemas/shapes.js';
-import { accountIdText, regionText } from './namespace-schema.js';
+import { writtenAs, writtenWith } from '../../../input/files/form.ts';
+import { declarationsSetting } from '../../../input/schemas/settings.ts';
+import { filledText, structure, jsonAsText, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import { accountIdText, regionText } from './namespace-schema.ts';
 
 const DESTINATION_FIELDS = ['queue', 'topic', 'function', 'bus', 'arn'] as const;
 

@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { stringifyExactJson } from '../../../base/exact-json.js';
-import { writtenAs, writtenWith, type Form } from '../../../input/files/form.js';
-import { declarationsSetting } from '../../../input/schemas/settings.js';
-import { filledText, httpUrl, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
-import { accountIdText, regionText } from './namespace-schema.js';
-import { QUEUE_ATTRIBUTES_BY_NAME, type QueueAttribute } from './queue-attribute-table.js';
+import { stringifyExactJson } from '../../../base/exact-json.ts';
+import { writtenAs, writtenWith, type Form } from '../../../input/files/form.ts';
+import { declarationsSetting } from '../../../input/schemas/settings.ts';
+import { filledText, httpUrl, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import { accountIdText, regionText } from './namespace-schema.ts';
+import { QUEUE_ATTRIBUTES_BY_NAME, type QueueAttribute } from './queue-attribute-table.ts';
 
 const attributeTable = tableOf(
   v.pipe(

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { declarationsSetting } from '../../../input/schemas/settings.js';
+import { declarationsSetting } from '../../../input/schemas/settings.ts';
 import {
   filledList,
   httpUrl,
@@ -8,7 +8,7 @@ import {
   jsonAsText,
   textLike,
   whole,
-} from '../../../input/schemas/shapes.js';
+} from '../../../input/schemas/shapes.ts';
 
 /** Lambda's limits. */
 export const TIMEOUT_SECONDS_MAX = 900;

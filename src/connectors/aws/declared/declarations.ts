@@ -1,7 +1,7 @@
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
-import type { AwsConfig } from '../config/config.js';
-import { eventDeclarations } from '../events/declared/declarations.js';
-import { keyOf } from '../shared/namespaces.js';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { eventDeclarations } from '../events/declared/declarations.ts';
+import { keyOf } from '../shared/namespaces.ts';
 
 /** These attributes may name queues that come later in the file. */
 const REDRIVE_ATTRIBUTES: ReadonlySet<string> = new Set(['RedrivePolicy', 'RedriveAllowPolicy']);

@@ -4,12 +4,12 @@ import {
   KEY_FIELD,
   type DefinitionField,
   type KindDescription,
-} from '../../kit/resources/resource-kinds.js';
+} from '../../kit/resources/resource-kinds.ts';
 import {
   QUEUE_ATTRIBUTES,
   type QueueAttribute,
   type QueueAttributeName,
-} from '../config/queue-attribute-table.js';
+} from '../config/queue-attribute-table.ts';
 
 /** The form field of an SQS attribute. SNS topics have some attributes with the same name and meaning. */
 function attributeField(name: QueueAttributeName, options?: typeof ADVANCED): DefinitionField {

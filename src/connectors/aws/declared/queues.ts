@@ -1,36 +1,36 @@
 import { isUtf8 } from 'node:buffer';
-import { BrokerError } from '../../../core/errors.js';
-import { attributeTags } from '../../kit/portable/message.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { attributeTags } from '../../kit/portable/message.ts';
 import {
   publishEach,
   type AdminMessage,
   type ResourceCollection,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
-import { queueDoesNotExist } from '../shared/errors.js';
-import { attributesInput, decodeBody } from '../messages/portable/input.js';
-import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
-import { checkMessage } from '../sqs/messages/outgoing-message.js';
+} from '../../kit/resources/resources.ts';
+import { queueDoesNotExist } from '../shared/errors.ts';
+import { attributesInput, decodeBody } from '../messages/portable/input.ts';
+import { SYSTEM_TAGS } from '../sqs/messages/message-tags.ts';
+import { checkMessage } from '../sqs/messages/outgoing-message.ts';
 import {
   brokerErrorOf,
   inProcessCall,
   runnerOf,
   servicesOfKey,
   type Run,
-} from '../shared/calls/in-process-call.js';
-import type { Input } from '../shared/calls/input.js';
-import { FIFO_SUFFIX, queueArn } from '../shared/names.js';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import { keyOf } from '../shared/namespaces.js';
-import { createQueue } from '../sqs/operations/create-queue.js';
-import { queueDeletion } from '../sqs/queues/queue-deletion.js';
-import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.js';
-import { sendMessage } from '../sqs/operations/send-message.js';
-import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.js';
-import { tagQueue } from '../sqs/operations/tag-queue.js';
-import { declaredQueue, type DeclaredQueue } from '../config/sqs-sns-schema.js';
-import type { AwsConfig } from '../config/config.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
+} from '../shared/calls/in-process-call.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { FIFO_SUFFIX, queueArn } from '../shared/names.ts';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import { createQueue } from '../sqs/operations/create-queue.ts';
+import { queueDeletion } from '../sqs/queues/queue-deletion.ts';
+import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attributes.ts';
+import { sendMessage } from '../sqs/operations/send-message.ts';
+import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.ts';
+import { tagQueue } from '../sqs/operations/tag-queue.ts';
+import { declaredQueue, type DeclaredQueue } from '../config/sqs-sns-schema.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
 
 /** Creates, updates, deletes and sends to SQS queues through the SQS operations. */
 export function queueOperations(

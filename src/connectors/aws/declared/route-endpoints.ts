@@ -1,21 +1,21 @@
-import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
-import type { ConnectorResources } from '../../kit/resources/resources.js';
-import { BUS_KIND, RULE_KIND } from '../event-model/events/records.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import { EVERY_EVENT } from '../events/route-rules.js';
-import { BUS_PREFIX, DEFAULT_BUS } from '../event-model/events/names.js';
-import { ROUTE_SUBSCRIPTION_ATTRIBUTES } from '../sns/topics/route-subscriptions.js';
-import { QUEUE_KIND } from '../sqs/queues/queue-registry.js';
-import { routeQueueOf, type RouteQueue } from '../sqs/queues/route-queue.js';
-import type { AwsContext } from '../shared/context.js';
-import type { EventsContext } from '../events/context.js';
-import type { ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
+import { prefixOfKey } from '../../kit/access/namespaces.ts';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
+import type { ConnectorResources } from '../../kit/resources/resources.ts';
+import { BUS_KIND, RULE_KIND } from '../event-model/events/records.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { configOfKey, keyOf, namespaceOf } from '../shared/namespaces.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import { EVERY_EVENT } from '../events/route-rules.ts';
+import { BUS_PREFIX, DEFAULT_BUS } from '../event-model/events/names.ts';
+import { ROUTE_SUBSCRIPTION_ATTRIBUTES } from '../sns/topics/route-subscriptions.ts';
+import { QUEUE_KIND } from '../sqs/queues/queue-registry.ts';
+import { routeQueueOf, type RouteQueue } from '../sqs/queues/route-queue.ts';
+import type { AwsContext } from '../shared/context.ts';
+import type { EventsContext } from '../events/context.ts';
+import type { ForwardingContext } from '../sns/publishing/fifo-forwarding.ts';
 
-const reader = async () => (await import('../messages/portable/read.js')).readPortable;
+const reader = async () => (await import('../messages/portable/read.ts')).readPortable;
 
 /** A route reads a topic through a raw subscription, and a bus through a rule. Each has an SQS queue in the source's namespace. */
 export function withAwsRouteEndpoints(
@@ -31,13 +31,13 @@ export function withAwsRouteEndpoints(
       registryKind: QUEUE_KIND,
       reader,
       writer: async (request) =>
-        (await import('../messages/portable/queue-writer.js')).queueWriter(services, request),
+        (await import('../messages/portable/queue-writer.ts')).queueWriter(services, request),
     },
     'sns-topic': {
       registryKind: TOPIC_KIND,
       reader,
       writer: async (request) =>
-        (await import('../sns/publishing/topic-writer.js')).topicWriter(services, request),
+        (await import('../sns/publishing/topic-writer.ts')).topicWriter(services, request),
       internalSubscription: {
         joinKind: SUBSCRIPTION_KIND,
         partsOf({ source: topic, name }) {
@@ -54,8 +54,8 @@ export function withAwsRouteEndpoints(
     },
     'eventbridge-bus': {
       registryKind: BUS_KIND,
-      reader: async () => (await import('../messages/portable/read.js')).readEvent,
-      writer: async (request) => (await import('../events/bus-writer.js')).busWriter(services, request),
+      reader: async () => (await import('../messages/portable/read.ts')).readEvent,
+      writer: async (request) => (await import('../events/bus-writer.ts')).busWriter(services, request),
       internalSubscription: {
         joinKind: RULE_KIND,
         storeBuiltIn: (channel) => storeDefaultBus(services, channel),
@@ -76,7 +76,7 @@ function storeDefaultBus(services: AwsContext, channel: string): Promise<void> |
   const key = channel.slice(BUS_PREFIX.length);
   if (keyOf(configOfKey(services.config, key), DEFAULT_BUS) !== key) return undefined;
   return retryOnConflict(services.broker, async () => {
-    const { findBus, updateBus } = await import('../events/buses.js');
+    const { findBus, updateBus } = await import('../events/buses.ts');
     const bus = findBus(services, key);
     if (bus?.version === 0) await updateBus(services, bus, {});
   });

@@ -1,12 +1,12 @@
-import type { SavedResources } from '../../kit/connector.js';
-import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.js';
-import type { SubscriptionRecord } from '../sns/subscriptions/subscription.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.js';
-import { SIGNING_KIND } from '../sns/webhooks/signing.js';
-import { RULE_KIND } from '../event-model/events/records.js';
-import { TOKEN_KIND } from '../sns/subscriptions/tokens.js';
-import { DELETED_KIND } from '../sqs/queues/deleted-queues.js';
-import type { EndpointContext } from '../requests/context.js';
+import type { SavedResources } from '../../kit/connector.ts';
+import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.ts';
+import type { SubscriptionRecord } from '../sns/subscriptions/subscription.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../sns/topics/topic-registry.ts';
+import { SIGNING_KIND } from '../sns/webhooks/signing.ts';
+import { RULE_KIND } from '../event-model/events/records.ts';
+import { TOKEN_KIND } from '../sns/subscriptions/tokens.ts';
+import { DELETED_KIND } from '../sqs/queues/deleted-queues.ts';
+import type { EndpointContext } from '../requests/context.ts';
 
 const TIME_FIELDS = new Map([
   [SCHEDULE_KIND, ['activeSince']],

@@ -1,29 +1,29 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { ResourceOperations } from '../../kit/resources/resources.js';
-import { runnerOf, servicesOfKey, type Run } from '../shared/calls/in-process-call.js';
-import { FIFO_SUFFIX, queueArn, topicArn } from '../shared/names.js';
-import { storedQueueKey } from '../sns/subscriptions/subscription.js';
-import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { keyOf, configOfKey } from '../shared/namespaces.js';
-import { createTopic } from '../sns/operations/create-topic.js';
-import { deleteTopic } from '../sns/operations/delete-topic.js';
-import { setSubscriptionAttributes } from '../sns/operations/set-subscription-attributes.js';
-import { setTopicAttributes } from '../sns/operations/set-topic-attributes.js';
-import { subscribe } from '../sns/operations/subscribe.js';
-import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';
-import { tagResource } from '../sns/operations/tag-resource.js';
-import { readTopicAttributes } from '../sns/topics/topic-attributes.js';
-import { unsubscribe } from '../sns/operations/unsubscribe.js';
-import { functionArn, functionNameOfArn, LAMBDA } from '../functions/function-arn.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ResourceOperations } from '../../kit/resources/resources.ts';
+import { runnerOf, servicesOfKey, type Run } from '../shared/calls/in-process-call.ts';
+import { FIFO_SUFFIX, queueArn, topicArn } from '../shared/names.ts';
+import { storedQueueKey } from '../sns/subscriptions/subscription.ts';
+import { prefixOfKey } from '../../kit/access/namespaces.ts';
+import { keyOf, configOfKey } from '../shared/namespaces.ts';
+import { createTopic } from '../sns/operations/create-topic.ts';
+import { deleteTopic } from '../sns/operations/delete-topic.ts';
+import { setSubscriptionAttributes } from '../sns/operations/set-subscription-attributes.ts';
+import { setTopicAttributes } from '../sns/operations/set-topic-attributes.ts';
+import { subscribe } from '../sns/operations/subscribe.ts';
+import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.ts';
+import { tagResource } from '../sns/operations/tag-resource.ts';
+import { readTopicAttributes } from '../sns/topics/topic-attributes.ts';
+import { unsubscribe } from '../sns/operations/unsubscribe.ts';
+import { functionArn, functionNameOfArn, LAMBDA } from '../functions/function-arn.ts';
 import {
   subscriptionDefinition,
   topicDefinition,
   type SubscriptionDefinition,
   type TopicDefinition,
-} from '../config/sqs-sns-schema.js';
-import type { TopicContext } from '../sns/topics/topic-registry.js';
-import type { SnsContext } from '../sns/context.js';
-import type { AwsContext } from '../shared/context.js';
+} from '../config/sqs-sns-schema.ts';
+import type { TopicContext } from '../sns/topics/topic-registry.ts';
+import type { SnsContext } from '../sns/context.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 

@@ -1,32 +1,32 @@
-import { move, requireStored } from '../../kit/delivery/move.js';
-import { postError, type PostResult } from '../../../transport/outgoing/post-events.js';
-import { topicResource } from '../shared/access/requirements.js';
-import { servicesOfKey } from '../shared/calls/in-process-call.js';
-import { readPublication } from '../sns/publishing/publication.js';
-import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
-import { AwsError } from '../wire/error.js';
-import { mayDeliver } from '../targets/run-as.js';
-import { deliveryCall, queueMessage } from '../targets/queue-message.js';
-import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
+import { move, requireStored } from '../../kit/delivery/move.ts';
+import { postError, type PostResult } from '../../../transport/outgoing/post-events.ts';
+import { topicResource } from '../shared/access/requirements.ts';
+import { servicesOfKey } from '../shared/calls/in-process-call.ts';
+import { readPublication } from '../sns/publishing/publication.ts';
+import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.ts';
+import { AwsError } from '../wire/error.ts';
+import { mayDeliver } from '../targets/run-as.ts';
+import { deliveryCall, queueMessage } from '../targets/queue-message.ts';
+import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.ts';
 import {
   ASYNC_DROP_REASON,
   ASYNC_RETRY_DELAYS_MS,
   ASYNC_RUNS_MAX,
   usesLambdaRetries,
-} from '../functions/async-invocation.js';
-import { pendingMessage } from '../targets/delivery-queue.js';
-import { publishedOnTime } from '../targets/late-sends.js';
-import { deliverAtLeader, type ForwardingContext } from '../sns/publishing/fifo-forwarding.js';
-import type { EventsContext } from '../events/context.js';
-import type { Functions } from '../functions/functions.js';
-import { type Job, reportCall } from '../targets/job.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { SendOutcome } from '../../../core/queue-types.js';
-import { undeliverableReason } from '../event-model/deliverable.js';
-import type { Handler } from '../functions/handler.js';
-import { afterUndeliverable } from './retries.js';
-import { isTransient } from '../shared/errors.js';
-import { abortedOutcome } from '../../kit/delivery/outcome.js';
+} from '../functions/async-invocation.ts';
+import { pendingMessage } from '../targets/delivery-queue.ts';
+import { publishedOnTime } from '../targets/late-sends.ts';
+import { deliverAtLeader, type ForwardingContext } from '../sns/publishing/fifo-forwarding.ts';
+import type { EventsContext } from '../events/context.ts';
+import type { Functions } from '../functions/functions.ts';
+import { type Job, reportCall } from '../targets/job.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import { undeliverableReason } from '../event-model/deliverable.ts';
+import type { Handler } from '../functions/handler.ts';
+import { afterUndeliverable } from './retries.ts';
+import { isTransient } from '../shared/errors.ts';
+import { abortedOutcome } from '../../kit/delivery/outcome.ts';
 
 /** What a delivery to any kind of target uses. */
 export interface DeliveryContext extends ForwardingContext, EventsContext {

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { targetOfQueue, type Target } from '../../kit/delivery/target-failures.js';
-import { BUS_PREFIX, ruleKey } from '../event-model/events/names.js';
-import { RULE_KIND } from '../event-model/events/records.js';
-import { groupOfChannel, scheduleKey } from '../event-model/scheduler/names.js';
-import { SCHEDULE_KIND } from '../event-model/scheduler/records.js';
-import type { Pending } from '../event-model/target.js';
-import type { AwsContext } from '../shared/context.js';
-import { pendingOf } from '../targets/delivery-queue.js';
-import { hasTarget, mayDeliver } from '../targets/run-as.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { targetOfQueue, type Target } from '../../kit/delivery/target-failures.ts';
+import { BUS_PREFIX, ruleKey } from '../event-model/events/names.ts';
+import { RULE_KIND } from '../event-model/events/records.ts';
+import { groupOfChannel, scheduleKey } from '../event-model/scheduler/names.ts';
+import { SCHEDULE_KIND } from '../event-model/scheduler/records.ts';
+import type { Pending } from '../event-model/target.ts';
+import type { AwsContext } from '../shared/context.ts';
+import { pendingOf } from '../targets/delivery-queue.ts';
+import { hasTarget, mayDeliver } from '../targets/run-as.ts';
 
 /** Where a pending delivery goes, for the list of problems. */
 export function targetOf(services: AwsContext, queue: ChannelName, delivery: Delivery): Target {

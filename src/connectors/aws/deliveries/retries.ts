@@ -1,13 +1,13 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { RetryDecision } from '../../kit/delivery/outcome.js';
-import { FIFO_SUFFIX, queueKeyOfArn } from '../shared/names.js';
-import { queueMessage } from '../targets/queue-message.js';
-import { setAside, UNTIL_ALLOWED, waitOutcome } from '../shared/kept-messages.js';
-import { permanentFailure, type Attempt, type Failure } from '../event-model/target.js';
-import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from '../targets/job.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { RetryDecision } from '../../kit/delivery/outcome.ts';
+import { FIFO_SUFFIX, queueKeyOfArn } from '../shared/names.ts';
+import { queueMessage } from '../targets/queue-message.ts';
+import { setAside, UNTIL_ALLOWED, waitOutcome } from '../shared/kept-messages.ts';
+import { permanentFailure, type Attempt, type Failure } from '../event-model/target.ts';
+import { EVENT_AGE_SECONDS_MAX, RETRIES_MAX, type Job } from '../targets/job.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
 
 /** The delay doubles from one second up to this, so that AWS's 185 retries take about its 24 hours. */
 const DELAY_MS_MAX = 480_000;

@@ -1,13 +1,13 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
-import { type Need, requireNeeds } from '../../kit/access/declarations.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
+import { type Need, requireNeeds } from '../../kit/access/declarations.ts';
 import {
   archiveChannel,
   busChannel,
   connectionResource,
   destinationResource,
   partsOfRuleKey,
-} from './events/names.js';
+} from './events/names.ts';
 import {
   ARCHIVE_KIND,
   BUS_KIND,
@@ -18,17 +18,17 @@ import {
   RULE_KIND,
   type ArchiveRecord,
   type ReplayRecord,
-} from './events/records.js';
-import { groupChannel, partsOfScheduleKey } from './scheduler/names.js';
-import { GROUP_KIND, SCHEDULE_KIND } from './scheduler/records.js';
-import type { Actor } from '../../kit/resources/resources.js';
-import type { Input } from '../shared/calls/input.js';
-import type { Call, ServiceOperation } from '../shared/calls/operation.js';
-import { isOwnChange } from '../../../core/access/own-authority.js';
-import { withMethods } from '../../kit/access/with-methods.js';
-import { STORE_FEATURE_KIND } from '../../../core/ports/store-features.js';
-import type { AwsContext } from '../shared/context.js';
-import { inProcessCall, runAuthorized } from '../shared/calls/in-process-call.js';
+} from './events/records.ts';
+import { groupChannel, partsOfScheduleKey } from './scheduler/names.ts';
+import { GROUP_KIND, SCHEDULE_KIND } from './scheduler/records.ts';
+import type { Actor } from '../../kit/resources/resources.ts';
+import type { Input } from '../shared/calls/input.ts';
+import type { Call, ServiceOperation } from '../shared/calls/operation.ts';
+import { isOwnChange } from '../../../core/access/own-authority.ts';
+import { withMethods } from '../../kit/access/with-methods.ts';
+import { STORE_FEATURE_KIND } from '../../../core/ports/store-features.ts';
+import type { AwsContext } from '../shared/context.ts';
+import { inProcessCall, runAuthorized } from '../shared/calls/in-process-call.ts';
 
 /**
  * Builds the call of an EventBridge or Scheduler operation. Its broker accepts changes only to the resources that the operation's access

@@ -1,6 +1,6 @@
 // Targets that Polymq cannot deliver to. `serve` refuses them, and `dev` accepts them so that a whole stack can be deployed.
-import type { AwsContext } from '../shared/context.js';
-import { destinationOf, type TargetDescription } from './target.js';
+import type { AwsContext } from '../shared/context.ts';
+import { destinationOf, type TargetDescription } from './target.ts';
 
 /** Why nothing can reach the target, and what to do about it. Undefined for one that is at most missing for now, such as a queue. */
 export function undeliverableReason(

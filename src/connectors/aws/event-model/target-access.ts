@@ -1,11 +1,11 @@
-import { need, type Need } from '../../kit/access/declarations.js';
-import type { Owned } from '../shared/access/ownership.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { topicResource } from '../shared/access/requirements.js';
-import type { AwsConfig } from '../config/config.js';
-import { SQS_PREFIX } from '../shared/names.js';
-import { busChannel, destinationResource } from './events/names.js';
-import { destinationOf, type Destination, type TargetDescription } from './target.js';
+import { need, type Need } from '../../kit/access/declarations.ts';
+import type { Owned } from '../shared/access/ownership.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { topicResource } from '../shared/access/requirements.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { SQS_PREFIX } from '../shared/names.ts';
+import { busChannel, destinationResource } from './events/names.ts';
+import { destinationOf, type Destination, type TargetDescription } from './target.ts';
 
 /** A destination's name in access rules and traces. Undefined for a function, and for a service that Polymq lacks. */
 export function channelOf({ kind, key }: Destination): ChannelName | undefined {

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
-import type { AwsConfig } from '../config/config.js';
-import { queueKeyOfArn } from '../shared/names.js';
-import { keyOfArn } from '../shared/namespaces.js';
-import type { Input } from '../shared/calls/input.js';
-import { functionNameOfArn } from '../functions/function-arn.js';
-import { readEventsArn } from './events/names.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Outcome } from '../../kit/delivery/outcome.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { queueKeyOfArn } from '../shared/names.ts';
+import { keyOfArn } from '../shared/namespaces.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { functionNameOfArn } from '../functions/function-arn.ts';
+import { readEventsArn } from './events/names.ts';
 
 /** Where a payload goes and what happens if it cannot, in the fields that the targets of EventBridge and Scheduler share. */
 export interface TargetDescription {

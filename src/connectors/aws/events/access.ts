@@ -1,20 +1,20 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { need, nothing, type Need, type Right } from '../../kit/access/declarations.js';
-import { isolationNeeds, isOwner } from '../shared/access/ownership.js';
-import { givenText } from '../shared/access/requirements.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call, OperationAccess } from '../shared/calls/operation.js';
-import { optionalText, type Input } from '../shared/calls/input.js';
-import { busKeyOf, namedBusKey } from './buses.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { need, nothing, type Need, type Right } from '../../kit/access/declarations.ts';
+import { isolationNeeds, isOwner } from '../shared/access/ownership.ts';
+import { givenText } from '../shared/access/requirements.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call, OperationAccess } from '../shared/calls/operation.ts';
+import { optionalText, type Input } from '../shared/calls/input.ts';
+import { busKeyOf, namedBusKey } from './buses.ts';
 import {
   busChannel,
   connectionResource,
   destinationResource,
   partsOfRuleKey,
   readEventsArn,
-} from '../event-model/events/names.js';
-import { busNeed, ownedRule } from '../event-model/events/owners.js';
+} from '../event-model/events/names.ts';
+import { busNeed, ownedRule } from '../event-model/events/owners.ts';
 import {
   ARCHIVE_KIND,
   DESTINATION_KIND,
@@ -25,10 +25,10 @@ import {
   type ReplayRecord,
   type RuleRecord,
   type RuleTarget,
-} from '../event-model/events/records.js';
-import { namedRuleKey } from './rules.js';
-import { ruleKeyOfArn } from './tags.js';
-import { targetNeeds } from '../event-model/target-access.js';
+} from '../event-model/events/records.ts';
+import { namedRuleKey } from './rules.ts';
+import { ruleKeyOfArn } from './tags.ts';
+import { targetNeeds } from '../event-model/target-access.ts';
 
 /** An operation that uses one resource. Any right to it is enough to describe it, and every other operation changes it. */
 function onOne(right: Right, find: (call: Call) => ChannelName | undefined): OperationAccess {

@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../core/errors.js';
-import { attributeTags, NO_BODY, type PortableMessage } from '../../kit/portable/message.js';
-import type { PortableWriter, ReachedQueue, WriterRequest } from '../../kit/portable/writer.js';
-import { EVENT_BYTES_MAX, newEvent, partsOfMessage } from './routing/event.js';
-import { servicesOfKey } from '../shared/calls/in-process-call.js';
-import { hasLengthLimit } from '../../../core/queue-state.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { queueChannel } from '../shared/names.js';
-import { destinationOf, type HandOver } from '../event-model/target.js';
-import type { AwsContext } from '../shared/context.js';
-import type { EventsContext } from './context.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { attributeTags, NO_BODY, type PortableMessage } from '../../kit/portable/message.ts';
+import type { PortableWriter, ReachedQueue, WriterRequest } from '../../kit/portable/writer.ts';
+import { EVENT_BYTES_MAX, newEvent, partsOfMessage } from './routing/event.ts';
+import { servicesOfKey } from '../shared/calls/in-process-call.ts';
+import { hasLengthLimit } from '../../../core/queue-state.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { queueChannel } from '../shared/names.ts';
+import { destinationOf, type HandOver } from '../event-model/target.ts';
+import type { AwsContext } from '../shared/context.ts';
+import type { EventsContext } from './context.ts';
 
 /** `fields` may name the event's source and type. Throws `invalid-argument`. */
 export function eventOf(

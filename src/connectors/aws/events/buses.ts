@@ -1,16 +1,16 @@
-import type { Change, RegistryEntry } from '../../../core/registry/types.js';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import type { AwsConfig } from '../config/config.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call } from '../shared/calls/operation.js';
-import { optionalStructure, type Input } from '../shared/calls/input.js';
-import { ARN, checked, DESCRIPTION, secondsOf } from './constraints.js';
-import { invalid, limitExceeded, notFound } from '../shared/events-errors.js';
-import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from '../event-model/events/names.js';
-import { BUS_KIND, type BusRecord } from '../event-model/events/records.js';
-import { deliveryQueueCreation } from '../targets/delivery-queue.js';
-import { routeRuleChanges } from './route-rules.js';
-import type { AwsContext } from '../shared/context.js';
+import type { Change, RegistryEntry } from '../../../core/registry/types.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { optionalStructure, type Input } from '../shared/calls/input.ts';
+import { ARN, checked, DESCRIPTION, secondsOf } from './constraints.ts';
+import { invalid, limitExceeded, notFound } from '../shared/events-errors.ts';
+import { busArn, busChannel, DEFAULT_BUS, isDefaultBus, readEventsArn } from '../event-model/events/names.ts';
+import { BUS_KIND, type BusRecord } from '../event-model/events/records.ts';
+import { deliveryQueueCreation } from '../targets/delivery-queue.ts';
+import { routeRuleChanges } from './route-rules.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 const BUSES_MAX = 10_000;
 /** The names of partner buses, which have slashes, are not among these. */

@@ -1,5 +1,5 @@
-import { ArnShape, RuleDescriptionShape, RuleNameShape } from '../models/gen/events.js';
-import type { ModelShape } from '../models/shape.js';
+import { ArnShape, RuleDescriptionShape, RuleNameShape } from '../models/gen/events.ts';
+import type { ModelShape } from '../models/shape.ts';
 import {
   checkBounds,
   checkText,
@@ -9,9 +9,9 @@ import {
   placeOf,
   summarizeViolations,
   type BrokenRule,
-} from '../models/violations.js';
-import { optionalInteger, optionalText, type Input } from '../shared/calls/input.js';
-import { invalid } from '../shared/events-errors.js';
+} from '../models/violations.ts';
+import { optionalInteger, optionalText, type Input } from '../shared/calls/input.ts';
+import { invalid } from '../shared/events-errors.ts';
 
 type Rules = Omit<ModelShape, 'type'>;
 

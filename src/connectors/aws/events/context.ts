@@ -1,5 +1,5 @@
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
-import type { EventBridge } from './event-bridge.js';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
+import type { EventBridge } from './event-bridge.ts';
 
 /** The context of code that puts events on a bus. */
 export interface EventsContext extends QueueContext {

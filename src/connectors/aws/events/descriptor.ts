@@ -1,6 +1,6 @@
-import type { ChannelPrefix } from '../../kit/channel-prefixes.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { ProtocolDescription } from '../../kit/presentation.js';
+import type { ChannelPrefix } from '../../kit/channel-prefixes.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { ProtocolDescription } from '../../kit/presentation.ts';
 
 /* EventBridge's part of the connector's descriptor. Every process loads it, so it imports no code. */
 

@@ -1,9 +1,9 @@
-import type { ServiceEntry, RunningService } from '../shared/lazy-service.js';
-import { EVENTS_ERROR_OF_KIND } from '../shared/events-errors.js';
-import type { EventBridge } from './event-bridge.js';
-import { BUS_PREFIX, busArn, TARGET_PREFIX } from '../event-model/events/names.js';
-import { BUS_KIND } from '../event-model/events/records.js';
-import type { EventsContext } from './context.js';
+import type { ServiceEntry, RunningService } from '../shared/lazy-service.ts';
+import { EVENTS_ERROR_OF_KIND } from '../shared/events-errors.ts';
+import type { EventBridge } from './event-bridge.ts';
+import { BUS_PREFIX, busArn, TARGET_PREFIX } from '../event-model/events/names.ts';
+import { BUS_KIND } from '../event-model/events/records.ts';
+import type { EventsContext } from './context.ts';
 
 export const EVENTBRIDGE: ServiceEntry<EventsContext, EventBridge & RunningService<EventsContext>> = {
   api: {
@@ -17,5 +17,5 @@ export const EVENTBRIDGE: ServiceEntry<EventsContext, EventBridge & RunningServi
       channel.startsWith(BUS_PREFIX) ? busArn(config, channel.slice(BUS_PREFIX.length)) : undefined,
   },
   usedWith: [{ kind: BUS_KIND }],
-  load: async (services) => (await import('./requests.js')).createEventBridge(services),
+  load: async (services) => (await import('./requests.ts')).createEventBridge(services),
 };

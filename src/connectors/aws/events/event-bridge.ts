@@ -1,17 +1,17 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
-import type { AwsConfig } from '../config/config.js';
-import { configFor, configOfKey, keyOf, namespaceOf } from '../shared/namespaces.js';
-import { servicesOfKey } from '../shared/calls/in-process-call.js';
-import type { RunningService, Workers } from '../shared/lazy-service.js';
-import { ReplayRuns } from './archives/replay-runs.js';
-import { findBus } from './buses.js';
-import { DestinationCalls } from './destinations/destination-calls.js';
-import { BUS_PREFIX, DEFAULT_BUS, partsOfRuleKey, ruleArn } from '../event-model/events/names.js';
-import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import type { Outcome } from '../../kit/delivery/outcome.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { configFor, configOfKey, keyOf, namespaceOf } from '../shared/namespaces.ts';
+import { servicesOfKey } from '../shared/calls/in-process-call.ts';
+import type { RunningService, Workers } from '../shared/lazy-service.ts';
+import { ReplayRuns } from './archives/replay-runs.ts';
+import { findBus } from './buses.ts';
+import { DestinationCalls } from './destinations/destination-calls.ts';
+import { BUS_PREFIX, DEFAULT_BUS, partsOfRuleKey, ruleArn } from '../event-model/events/names.ts';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.ts';
 import {
   detailOf,
   EVENT_BYTES_MAX,
@@ -21,14 +21,14 @@ import {
   readEvent,
   withId,
   type BusEvent,
-} from './routing/event.js';
-import { Router, type IncomingEvent } from './routing/router.js';
-import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.js';
-import { EVENTS_POINTS } from './strict-points.js';
-import type { Job } from '../targets/job.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
-import { setAside } from '../shared/kept-messages.js';
-import { isTransient } from '../shared/errors.js';
+} from './routing/event.ts';
+import { Router, type IncomingEvent } from './routing/router.ts';
+import { destinationOf, permanentFailure, type Attempt } from '../event-model/target.ts';
+import { EVENTS_POINTS } from './strict-points.ts';
+import type { Job } from '../targets/job.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
+import { setAside } from '../shared/kept-messages.ts';
+import { isTransient } from '../shared/errors.ts';
 
 /** The buses that one event may pass. It never passes one twice. */
 const BUSES_PER_EVENT_MAX = 5;

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Listing } from '../../kit/resources/listing.js';
-import { isOwnKey, keyOf } from '../shared/namespaces.js';
-import type { Call, OperationAccess, ServiceOperation } from '../shared/calls/operation.js';
-import { pageOf, type Page } from '../shared/calls/paging.js';
-import { checked } from './constraints.js';
-import { LimitMax100Shape, NextTokenShape } from '../models/gen/events.js';
-import { invalid } from '../shared/events-errors.js';
-import type { AwsContext } from '../shared/context.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { Listing } from '../../kit/resources/listing.ts';
+import { isOwnKey, keyOf } from '../shared/namespaces.ts';
+import type { Call, OperationAccess, ServiceOperation } from '../shared/calls/operation.ts';
+import { pageOf, type Page } from '../shared/calls/paging.ts';
+import { checked } from './constraints.ts';
+import { LimitMax100Shape, NextTokenShape } from '../models/gen/events.ts';
+import { invalid } from '../shared/events-errors.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 const PAGE_MAX = 100;
 

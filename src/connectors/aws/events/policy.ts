@@ -1,8 +1,8 @@
-import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
-import { tryParseBoundedObject } from '../../../base/json-depth.js';
-import { isObject } from '../../../base/json.js';
-import { AwsError } from '../wire/error.js';
-import { EVENTS_ERRORS, invalid } from '../shared/events-errors.js';
+import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.ts';
+import { tryParseBoundedObject } from '../../../base/json-depth.ts';
+import { isObject } from '../../../base/json.ts';
+import { AwsError } from '../wire/error.ts';
+import { EVENTS_ERRORS, invalid } from '../shared/events-errors.ts';
 
 /* A bus's policy is stored and shown, but not enforced. */
 

@@ -1,17 +1,17 @@
-import { COMMON_ERRORS } from '../shared/errors.js';
-import type { ServiceOperation } from '../shared/calls/operation.js';
-import type { RunningService } from '../shared/lazy-service.js';
-import { AwsError } from '../wire/error.js';
-import { parseJsonInput } from '../wire/json.js';
-import { ARCHIVE_OPERATIONS } from './archives/archives.js';
-import { REPLAY_OPERATIONS } from './archives/replays.js';
-import { DESTINATION_OPERATIONS } from './destinations/api-destinations.js';
-import { CONNECTION_OPERATIONS } from './destinations/connections.js';
-import { TARGET_PREFIX } from '../event-model/events/names.js';
-import { EVENTS_OPERATIONS } from './operations/index.js';
-import type { EventsContext } from './context.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
-import { EventBridge } from './event-bridge.js';
+import { COMMON_ERRORS } from '../shared/errors.ts';
+import type { ServiceOperation } from '../shared/calls/operation.ts';
+import type { RunningService } from '../shared/lazy-service.ts';
+import { AwsError } from '../wire/error.ts';
+import { parseJsonInput } from '../wire/json.ts';
+import { ARCHIVE_OPERATIONS } from './archives/archives.ts';
+import { REPLAY_OPERATIONS } from './archives/replays.ts';
+import { DESTINATION_OPERATIONS } from './destinations/api-destinations.ts';
+import { CONNECTION_OPERATIONS } from './destinations/connections.ts';
+import { TARGET_PREFIX } from '../event-model/events/names.ts';
+import { EVENTS_OPERATIONS } from './operations/index.ts';
+import type { EventsContext } from './context.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
+import { EventBridge } from './event-bridge.ts';
 
 /** By the header X-Amz-Target. */
 export const EVENTBRIDGE_OPERATIONS: ReadonlyMap<string, ServiceOperation<EventsContext>> = new Map(

@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import { endpointName } from '../../../transport/outgoing/post-events.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
+import { endpointName } from '../../../transport/outgoing/post-events.ts';
 import {
   linkTo,
   registryCollection,
@@ -11,14 +11,14 @@ import {
   type Resource,
   type ResourceLink,
   type ResourceRouting,
-} from '../../kit/resources/resources.js';
-import { isListed } from '../shared/access/ownership.js';
-import type { AwsConfig } from '../config/config.js';
-import { queueKeyOfArn } from '../shared/names.js';
-import { configFor, configOfKey, namespaceOf } from '../shared/namespaces.js';
-import { nextTimesOf, timetableOfRule } from '../event-model/timing/timetable.js';
-import { API_DESTINATION, EVENT_ARCHIVE, EVENT_BUS, EVENT_RULE } from './declared/kinds.js';
-import { declaredTarget } from './declared/targets.js';
+} from '../../kit/resources/resources.ts';
+import { isListed } from '../shared/access/ownership.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { queueKeyOfArn } from '../shared/names.ts';
+import { configFor, configOfKey, namespaceOf } from '../shared/namespaces.ts';
+import { nextTimesOf, timetableOfRule } from '../event-model/timing/timetable.ts';
+import { API_DESTINATION, EVENT_ARCHIVE, EVENT_BUS, EVENT_RULE } from './declared/kinds.ts';
+import { declaredTarget } from './declared/targets.ts';
 import {
   ARCHIVE_PREFIX,
   archiveChannel,
@@ -29,8 +29,8 @@ import {
   eventsArn,
   partsOfRuleKey,
   ruleArn,
-} from '../event-model/events/names.js';
-import { destinationRunAs, ownedRule, ruleRunAs } from '../event-model/events/owners.js';
+} from '../event-model/events/names.ts';
+import { destinationRunAs, ownedRule, ruleRunAs } from '../event-model/events/owners.ts';
 import {
   ARCHIVE_KIND,
   BUS_KIND,
@@ -40,8 +40,8 @@ import {
   type BusRecord,
   type DestinationRecord,
   type RuleRecord,
-} from '../event-model/events/records.js';
-import { destinationOf, type TargetDescription } from '../event-model/target.js';
+} from '../event-model/events/records.ts';
+import { destinationOf, type TargetDescription } from '../event-model/target.ts';
 
 const KIND_OF_DESTINATION = {
   queue: 'sqs-queue',

@@ -1,10 +1,10 @@
-import type { Change } from '../../../core/registry/types.js';
-import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
-import { queueArn } from '../shared/names.js';
-import { routeQueueCreation, routeQueueOf } from '../sqs/queues/route-queue.js';
-import { busChannel, ruleKey } from '../event-model/events/names.js';
-import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
-import type { AwsContext } from '../shared/context.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.ts';
+import { queueArn } from '../shared/names.ts';
+import { routeQueueCreation, routeQueueOf } from '../sqs/queues/route-queue.ts';
+import { busChannel, ruleKey } from '../event-model/events/names.ts';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 export const EVERY_EVENT = { source: [{ exists: true }] };
 

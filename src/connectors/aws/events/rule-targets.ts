@@ -1,7 +1,7 @@
-import { tryParseJson } from '../../../base/json.js';
-import type { AwsConfig } from '../config/config.js';
-import { queueNameOfArn, FIFO_SUFFIX } from '../shared/names.js';
-import type { Call } from '../shared/calls/operation.js';
+import { tryParseJson } from '../../../base/json.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { queueNameOfArn, FIFO_SUFFIX } from '../shared/names.ts';
+import type { Call } from '../shared/calls/operation.ts';
 import {
   listOf,
   structureOf,
@@ -9,29 +9,29 @@ import {
   textMapOf,
   textsOf,
   type Input,
-} from '../shared/calls/input.js';
-import { ARN, checked, NAME, type Constraints } from './constraints.js';
+} from '../shared/calls/input.ts';
+import { ARN, checked, NAME, type Constraints } from './constraints.ts';
 import {
   MaximumEventAgeInSecondsShape,
   MaximumRetryAttemptsShape,
   MessageGroupIdShape,
   TargetInputPathShape,
   TargetListShape,
-} from '../models/gen/events.js';
-import { invalid, limitExceeded } from '../shared/events-errors.js';
-import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
-import { isJsonPath } from '../shared/json-path.js';
+} from '../models/gen/events.ts';
+import { invalid, limitExceeded } from '../shared/events-errors.ts';
+import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.ts';
+import { isJsonPath } from '../shared/json-path.ts';
 import {
   undeclaredPlaceholder,
   isMalformedTemplate,
   isPlaceholderName,
   withPlaceholdersAs,
-} from './routing/target-input.js';
-import { requireDeliverable } from '../event-model/deliverable.js';
-import { destinationOf } from '../event-model/target.js';
-import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../shared/lenience.js';
-import { partsOfRuleKey } from '../event-model/events/names.js';
-import { EVENTS_POINTS } from './strict-points.js';
+} from './routing/target-input.ts';
+import { requireDeliverable } from '../event-model/deliverable.ts';
+import { destinationOf } from '../event-model/target.ts';
+import { escapedPlaceholders, isFromAwsClient, isInOtherRegion } from '../shared/lenience.ts';
+import { partsOfRuleKey } from '../event-model/events/names.ts';
+import { EVENTS_POINTS } from './strict-points.ts';
 
 export const TARGETS_PER_RULE_MAX = 5;
 const INPUT_CHARS_MAX = 8_192;

@@ -1,19 +1,19 @@
-import type { Change, RegistryEntry } from '../../../core/registry/types.js';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/run-as-user.js';
-import type { Listing } from '../../kit/resources/listing.js';
-import { isListed } from '../shared/access/ownership.js';
-import type { AwsConfig } from '../config/config.js';
-import type { Call } from '../shared/calls/operation.js';
-import { AwsError } from '../wire/error.js';
-import { busChanges, busWithKey, namedBusKey, type Bus } from './buses.js';
-import { checked, NAME } from './constraints.js';
-import { EVENTS_ERRORS, limitExceeded, notFound } from '../shared/events-errors.js';
-import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.js';
-import { ownedRule, ruleRunAs } from '../event-model/events/owners.js';
-import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.js';
-import { hasNewDestination } from '../event-model/target-access.js';
-import { type AwsContext } from '../shared/context.js';
+import type { Change, RegistryEntry } from '../../../core/registry/types.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/run-as-user.ts';
+import type { Listing } from '../../kit/resources/listing.ts';
+import { isListed } from '../shared/access/ownership.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { AwsError } from '../wire/error.ts';
+import { busChanges, busWithKey, namedBusKey, type Bus } from './buses.ts';
+import { checked, NAME } from './constraints.ts';
+import { EVENTS_ERRORS, limitExceeded, notFound } from '../shared/events-errors.ts';
+import { partsOfRuleKey, ruleArn, ruleKey } from '../event-model/events/names.ts';
+import { ownedRule, ruleRunAs } from '../event-model/events/owners.ts';
+import { RULE_KIND, type RuleRecord, type RuleTarget } from '../event-model/events/records.ts';
+import { hasNewDestination } from '../event-model/target-access.ts';
+import { type AwsContext } from '../shared/context.ts';
 
 /** The most to which AWS raises its quota. */
 const RULES_PER_BUS_MAX = 2_000;

@@ -1,7 +1,7 @@
-import { json, TEXT } from '../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../core/ports/services.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { ReplayRecord } from '../event-model/events/records.js';
+import { json, TEXT } from '../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../core/ports/services.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { ReplayRecord } from '../event-model/events/records.ts';
 
 export type Replay = RegistryEntry<ReplayRecord>;
 

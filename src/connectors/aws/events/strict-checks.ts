@@ -1,16 +1,16 @@
 import { isIP } from 'node:net';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import { isFromAwsClient } from '../shared/lenience.js';
-import { isOwnKey, keyOf } from '../shared/namespaces.js';
-import type { Call } from '../shared/calls/operation.js';
-import { AwsError } from '../wire/error.js';
-import { EVENTS_ERRORS, invalid, limitExceeded } from '../shared/events-errors.js';
-import { busChannel, isDefaultBus, partsOfRuleKey } from '../event-model/events/names.js';
-import { awsRefusalOf } from './patterns/aws-refusals.js';
-import { BUS_KIND, type RuleRecord, type TagTable } from '../event-model/events/records.js';
-import { rulesOf } from './rules.js';
-import { EVENTS_POINTS } from './strict-points.js';
-import type { AwsContext } from '../shared/context.js';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import { isFromAwsClient } from '../shared/lenience.ts';
+import { isOwnKey, keyOf } from '../shared/namespaces.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { AwsError } from '../wire/error.ts';
+import { EVENTS_ERRORS, invalid, limitExceeded } from '../shared/events-errors.ts';
+import { busChannel, isDefaultBus, partsOfRuleKey } from '../event-model/events/names.ts';
+import { awsRefusalOf } from './patterns/aws-refusals.ts';
+import { BUS_KIND, type RuleRecord, type TagTable } from '../event-model/events/records.ts';
+import { rulesOf } from './rules.ts';
+import { EVENTS_POINTS } from './strict-points.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 /* AWS's further rules for patterns, rules, buses and endpoints. Those for targets are in strict-targets.ts. */
 

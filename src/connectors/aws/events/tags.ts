@@ -1,13 +1,13 @@
-import type { Call } from '../shared/calls/operation.js';
-import { listOf, structureOf, type Input } from '../shared/calls/input.js';
-import { busKeyOf, busWithKey, updateBus } from './buses.js';
-import { ARN, checked } from './constraints.js';
-import { TagKeyShape, TagValueShape } from '../models/gen/events.js';
-import { invalid } from '../shared/events-errors.js';
-import { DEFAULT_BUS, readEventsArn, ruleKey } from '../event-model/events/names.js';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import type { TagTable } from '../event-model/events/records.js';
-import { ruleWithKey, updateRule } from './rules.js';
+import type { Call } from '../shared/calls/operation.ts';
+import { listOf, structureOf, type Input } from '../shared/calls/input.ts';
+import { busKeyOf, busWithKey, updateBus } from './buses.ts';
+import { ARN, checked } from './constraints.ts';
+import { TagKeyShape, TagValueShape } from '../models/gen/events.ts';
+import { invalid } from '../shared/events-errors.ts';
+import { DEFAULT_BUS, readEventsArn, ruleKey } from '../event-model/events/names.ts';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
+import type { TagTable } from '../event-model/events/records.ts';
+import { ruleWithKey, updateRule } from './rules.ts';
 
 const TAGS_MAX = 50;
 

@@ -1,5 +1,5 @@
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { FUNCTION_POINTS } from './strict-points.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { FUNCTION_POINTS } from './strict-points.ts';
 
 /* AWS's services only hand an event to Lambda, and never learn that its function has failed. Lambda has its own retries. */
 

@@ -1,4 +1,4 @@
-import type { AwsConfig } from '../config/config.js';
+import type { AwsConfig } from '../config/config.ts';
 
 /** The SNS subscription protocol that invokes a function. */
 export const LAMBDA = 'lambda';

@@ -1,9 +1,9 @@
-import type { ConnectorContext } from '../../kit/connector.js';
-import { OutgoingHttp } from '../../../transport/outgoing/http-client.js';
-import { functionNameOfArn } from './function-arn.js';
-import { Handler, type HandlerContext, type TriggerCounters } from './handler.js';
-import type { FunctionSettings } from '../config/triggers-schema.js';
-import { webhookRules } from '../shared/webhook-rules.js';
+import type { ConnectorContext } from '../../kit/connector.ts';
+import { OutgoingHttp } from '../../../transport/outgoing/http-client.ts';
+import { functionNameOfArn } from './function-arn.ts';
+import { Handler, type HandlerContext, type TriggerCounters } from './handler.ts';
+import type { FunctionSettings } from '../config/triggers-schema.ts';
+import { webhookRules } from '../shared/webhook-rules.ts';
 
 /** The configured functions, which triggers, SNS subscriptions and the targets of rules and schedules invoke. */
 export class Functions {

@@ -1,14 +1,14 @@
 import { setMaxListeners } from 'node:events';
-import { periodOf, realTime, type Clock } from '../../../base/clock.js';
-import { tryParseObject } from '../../../base/json.js';
-import type { Log } from '../../../base/log.js';
-import type { OutgoingHttp, PostOutcome, PostResponse } from '../../../transport/outgoing/http-client.js';
-import type { PostResult } from '../../../transport/outgoing/post-events.js';
-import { pause } from '../../kit/delivery/pause.js';
-import { Slots } from '../../kit/delivery/slots.js';
-import { CONCURRENCY_MAX } from '../config/triggers-schema.js';
-import { ClusterSlots } from '../../kit/delivery/cluster-slots.js';
-import type { Placement } from '../../../core/ports/placement.js';
+import { periodOf, realTime, type Clock } from '../../../base/clock.ts';
+import { tryParseObject } from '../../../base/json.ts';
+import type { Log } from '../../../base/log.ts';
+import type { OutgoingHttp, PostOutcome, PostResponse } from '../../../transport/outgoing/http-client.ts';
+import type { PostResult } from '../../../transport/outgoing/post-events.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import { Slots } from '../../kit/delivery/slots.ts';
+import { CONCURRENCY_MAX } from '../config/triggers-schema.ts';
+import { ClusterSlots } from '../../kit/delivery/cluster-slots.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
 
 /** Lambda's limit on the event and on the response of a synchronous invocation. */
 export const PAYLOAD_BYTES_MAX = 6 * 1024 * 1024;

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 export const FUNCTION_POINTS = strictPoints('Lambda functions', {
   'function-error': {

@@ -1,9 +1,9 @@
-import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.js';
-import { tryParseJson } from '../../../base/json.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { QUEUE_ATTRIBUTES_BY_NAME } from '../config/queue-attribute-table.js';
-import { AwsError } from '../wire/error.js';
+import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.ts';
+import { tryParseJson } from '../../../base/json.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { QUEUE_ATTRIBUTES_BY_NAME } from '../config/queue-attribute-table.ts';
+import { AwsError } from '../wire/error.ts';
 
 /** The SNS attributes that are neither text nor a policy, apart from those that SQS has too. */
 const SNS_TYPES: ReadonlyMap<string, 'boolean' | 'number'> = new Map([

@@ -1,10 +1,10 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { tryParseObject } from '../../../base/json.js';
-import { readTextFile } from '../../../input/files/read-file.js';
-import { asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { tableOf } from './intrinsics.js';
+import { tryParseObject } from '../../../base/json.ts';
+import { readTextFile } from '../../../input/files/read-file.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { tableOf } from './intrinsics.ts';
 
 /** Levels of stages inside stages. */
 const STAGE_DEPTH_MAX = 10;

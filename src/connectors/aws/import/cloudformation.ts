@@ -1,12 +1,12 @@
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import { closestName, didYouMean } from '../../../input/files/suggest.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { otherResourcesNote } from '../../kit/import-notes.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.js';
-import { filterCriteriaOf } from './filters.js';
-import { LAMBDA_FUNCTION, readFunction, SAM_FUNCTION } from './functions.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import { closestName, didYouMean } from '../../../input/files/suggest.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { otherResourcesNote } from '../../kit/import-notes.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.ts';
+import { filterCriteriaOf } from './filters.ts';
+import { LAMBDA_FUNCTION, readFunction, SAM_FUNCTION } from './functions.ts';
 import {
   EVENT_BUS,
   listOf,
@@ -17,12 +17,12 @@ import {
   unresolved,
   type Intrinsics,
   callOf,
-} from './intrinsics.js';
-import { nameInArn, type Plan } from './plan.js';
-import { StackReader } from './stack-reader.js';
-import type { Stack } from './stack.js';
-import { senderStatement } from '../shared/access/policy-statements.js';
-import { tryJson } from '../../../input/files/json.js';
+} from './intrinsics.ts';
+import { nameInArn, type Plan } from './plan.ts';
+import { StackReader } from './stack-reader.ts';
+import type { Stack } from './stack.ts';
+import { senderStatement } from '../shared/access/policy-statements.ts';
+import { tryJson } from '../../../input/files/json.ts';
 
 const QUEUE_POLICY_TYPES: readonly string[] = ['AWS::SQS::QueuePolicy', 'AWS::SQS::QueueInlinePolicy'];
 

@@ -1,11 +1,11 @@
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asText } from '../../../input/files/scalars.js';
-import { didYouMean, likelyName } from '../../../input/files/suggest.js';
-import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { parseHocon } from './hocon/index.js';
-import { redrivePolicy, type Plan } from './plan.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asText } from '../../../input/files/scalars.ts';
+import { didYouMean, likelyName } from '../../../input/files/suggest.ts';
+import type { ForeignFile, ImportOptions } from '../../kit/importer.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { parseHocon } from './hocon/index.ts';
+import { redrivePolicy, type Plan } from './plan.ts';
 
 const DEFAULT_PORT = '9324';
 

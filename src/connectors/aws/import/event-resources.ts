@@ -1,7 +1,7 @@
-import { asBoolean, asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { listOf, nameProperty, tableOf, unresolved } from './intrinsics.js';
-import type { StackReader } from './stack-reader.js';
+import { asBoolean, asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { listOf, nameProperty, tableOf, unresolved } from './intrinsics.ts';
+import type { StackReader } from './stack-reader.ts';
 
 const METHODS = {
   'AWS::Events::EventBus': 'bus',

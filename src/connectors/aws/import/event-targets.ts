@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { stringifyExactJson } from '../../../base/exact-json.js';
-import { asNumber, asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { awsConfigSchema, type AwsConfig } from '../config/config.js';
-import { destinationOf } from '../event-model/target.js';
-import { listOf, tableOf } from './intrinsics.js';
+import { stringifyExactJson } from '../../../base/exact-json.ts';
+import { asNumber, asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { awsConfigSchema, type AwsConfig } from '../config/config.ts';
+import { destinationOf } from '../event-model/target.ts';
+import { listOf, tableOf } from './intrinsics.ts';
 
 /** The operations' checks need a configuration. Without namespaces, the key of a resource is its name. */
 export const CHECK_CONFIG: AwsConfig = v.parse(awsConfigSchema, {});

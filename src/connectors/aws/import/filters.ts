@@ -1,7 +1,7 @@
-import { stringifyExactJson } from '../../../base/exact-json.js';
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { listOf, tableOf, unresolved } from './intrinsics.js';
+import { stringifyExactJson } from '../../../base/exact-json.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { listOf, tableOf, unresolved } from './intrinsics.ts';
 
 /** Whether a key holds a filter or its scope, however it is spelt and wherever it stands. */
 export function isFilterKey(key: string): boolean {

@@ -1,8 +1,8 @@
-import { asNumber, asText } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
-import { listOf, tableOf, Unresolved, type Intrinsics } from './intrinsics.js';
-import type { FunctionDefinition } from './planned-functions.js';
+import { asNumber, asText } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.ts';
+import { listOf, tableOf, Unresolved, type Intrinsics } from './intrinsics.ts';
+import type { FunctionDefinition } from './planned-functions.ts';
 
 export const SAM_FUNCTION = 'AWS::Serverless::Function';
 export const LAMBDA_FUNCTION = 'AWS::Lambda::Function';

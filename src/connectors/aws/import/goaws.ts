@@ -1,11 +1,11 @@
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import { didYouMean, likelyName } from '../../../input/files/suggest.js';
-import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { typedAttributes } from './attributes.js';
-import { lostFilterKey, unfiltered } from './filters.js';
-import { nameInArn, redrivePolicy, type Plan } from './plan.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import { didYouMean, likelyName } from '../../../input/files/suggest.ts';
+import type { ImportOptions } from '../../kit/importer.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { typedAttributes } from './attributes.ts';
+import { lostFilterKey, unfiltered } from './filters.ts';
+import { nameInArn, redrivePolicy, type Plan } from './plan.ts';
 
 const DEFAULT_ENVIRONMENT = 'Local';
 const DEFAULT_PORT = 4100;

@@ -1,10 +1,10 @@
-import { ContentError } from '../../../input/files/problem.js';
-import type { ForeignFile, Importer } from '../../kit/importer.js';
-import { importStack } from './cloudformation.js';
-import { importElasticMq, isElasticMq } from './elasticmq.js';
-import { importGoAws, isGoAws } from './goaws.js';
-import { Plan } from './plan.js';
-import { stacksOf } from './stack-set.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import type { ForeignFile, Importer } from '../../kit/importer.ts';
+import { importStack } from './cloudformation.ts';
+import { importElasticMq, isElasticMq } from './elasticmq.ts';
+import { importGoAws, isGoAws } from './goaws.ts';
+import { Plan } from './plan.ts';
+import { stacksOf } from './stack-set.ts';
 
 /** Converts the files of tools that define SQS queues and SNS topics. */
 export const importAwsFile: Importer = async (file, options, together) => {

@@ -1,11 +1,11 @@
-import { stringifyExactJson } from '../../../base/exact-json.js';
-import { ExpansionBudget } from '../../../input/files/expansion.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import { parameterFlag } from '../../kit/import-notes.js';
-import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
+import { stringifyExactJson } from '../../../base/exact-json.ts';
+import { ExpansionBudget } from '../../../input/files/expansion.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import { parameterFlag } from '../../kit/import-notes.ts';
+import type { ImportOptions } from '../../kit/importer.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
 
 export const QUEUE = 'AWS::SQS::Queue';
 export const TOPIC = 'AWS::SNS::Topic';

@@ -1,24 +1,24 @@
-import { ContentError } from '../../../input/files/problem.js';
-import { asNumber, asText } from '../../../input/files/scalars.js';
-import type { ImportedFile } from '../../kit/importer.js';
-import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
-import { httpUrl } from '../../../input/schemas/shapes.js';
-import { awsConfigSchema } from '../config/config.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.js';
-import { NOT_ENFORCED } from '../sns/topics/data-protection-policy.js';
-import { readTags } from '../sns/topics/tags.js';
-import { checkTopicName, readTopicAttributes } from '../sns/topics/topic-attributes.js';
-import { readName } from '../sqs/queues/queue-name.js';
-import { checkAttributes, mergeAttributes } from '../sqs/queues/queue-attributes.js';
-import { checkTags } from '../sqs/queues/queue-tags.js';
-import { recordFilter } from '../triggers/filter-criteria.js';
-import { triggerEntry } from '../config/triggers-schema.js';
-import { accepted, refusalOf, typedAttributes } from './attributes.js';
-import { lostFilterKey, unfiltered } from './filters.js';
-import { PlannedEvents } from './planned-events.js';
-import { PlannedFunctions } from './planned-functions.js';
-import { statementsOf } from '../shared/access/policy-statements.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asNumber, asText } from '../../../input/files/scalars.ts';
+import type { ImportedFile } from '../../kit/importer.ts';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.ts';
+import { httpUrl } from '../../../input/schemas/shapes.ts';
+import { awsConfigSchema } from '../config/config.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.ts';
+import { NOT_ENFORCED } from '../sns/topics/data-protection-policy.ts';
+import { readTags } from '../sns/topics/tags.ts';
+import { checkTopicName, readTopicAttributes } from '../sns/topics/topic-attributes.ts';
+import { readName } from '../sqs/queues/queue-name.ts';
+import { checkAttributes, mergeAttributes } from '../sqs/queues/queue-attributes.ts';
+import { checkTags } from '../sqs/queues/queue-tags.ts';
+import { recordFilter } from '../triggers/filter-criteria.ts';
+import { triggerEntry } from '../config/triggers-schema.ts';
+import { accepted, refusalOf, typedAttributes } from './attributes.ts';
+import { lostFilterKey, unfiltered } from './filters.ts';
+import { PlannedEvents } from './planned-events.ts';
+import { PlannedFunctions } from './planned-functions.ts';
+import { statementsOf } from '../shared/access/policy-statements.ts';
 
 /** A queue or a topic of a file. `place` is how the file refers to it. */
 export interface Definition {

@@ -1,21 +1,21 @@
 import type * as v from 'valibot';
-import { BrokerError } from '../../../core/errors.js';
-import { readShape, type Table } from '../../../input/schemas/read.js';
-import { archiveDefinition, destinationDefinition, ruleDefinition } from '../config/events-schema.js';
-import { targetInput } from '../events/declared/targets.js';
-import { checkEndpoint } from '../events/destinations/auth-parameters.js';
-import { DEFAULT_BUS } from '../event-model/events/names.js';
-import { checkPattern } from '../events/patterns/pattern.js';
-import { checkTarget, readTargets, TARGETS_PER_RULE_MAX } from '../events/rule-targets.js';
-import { readTags } from '../events/tags.js';
-import { membersOf } from '../scheduler/declared/definitions.js';
-import { declaredSchedule } from '../config/scheduler-schema.js';
-import { DEFAULT_GROUP } from '../event-model/scheduler/names.js';
-import { readSettings } from '../event-model/scheduler/schedule-input.js';
-import { sendingsOf } from '../event-model/scheduler/targets.js';
-import { isRuleSchedule } from '../event-model/timing/expression.js';
-import { AwsError } from '../wire/error.js';
-import { accepted } from './attributes.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { readShape, type Table } from '../../../input/schemas/read.ts';
+import { archiveDefinition, destinationDefinition, ruleDefinition } from '../config/events-schema.ts';
+import { targetInput } from '../events/declared/targets.ts';
+import { checkEndpoint } from '../events/destinations/auth-parameters.ts';
+import { DEFAULT_BUS } from '../event-model/events/names.ts';
+import { checkPattern } from '../events/patterns/pattern.ts';
+import { checkTarget, readTargets, TARGETS_PER_RULE_MAX } from '../events/rule-targets.ts';
+import { readTags } from '../events/tags.ts';
+import { membersOf } from '../scheduler/declared/definitions.ts';
+import { declaredSchedule } from '../config/scheduler-schema.ts';
+import { DEFAULT_GROUP } from '../event-model/scheduler/names.ts';
+import { readSettings } from '../event-model/scheduler/schedule-input.ts';
+import { sendingsOf } from '../event-model/scheduler/targets.ts';
+import { isRuleSchedule } from '../event-model/timing/expression.ts';
+import { AwsError } from '../wire/error.ts';
+import { accepted } from './attributes.ts';
 import {
   authFields,
   CHECK_CONFIG,
@@ -27,9 +27,9 @@ import {
   targetFields,
   readNonEmptyText,
   textsOf,
-} from './event-targets.js';
-import { DEFAULT_ACCOUNT, listOf, tableOf, Unresolved, unresolved } from './intrinsics.js';
-import { senderStatement } from '../shared/access/policy-statements.js';
+} from './event-targets.ts';
+import { DEFAULT_ACCOUNT, listOf, tableOf, Unresolved, unresolved } from './intrinsics.ts';
+import { senderStatement } from '../shared/access/policy-statements.ts';
 
 /** AWS's limits. */
 const NAME_CHARS_MAX = { bus: 256, archive: 48, other: 64 } as const;

@@ -1,5 +1,5 @@
-import { readShape, type Table } from '../../../input/schemas/read.js';
-import { functionEntry } from '../config/triggers-schema.js';
+import { readShape, type Table } from '../../../input/schemas/read.ts';
+import { functionEntry } from '../config/triggers-schema.ts';
 
 /** What a file says about a function. */
 export interface FunctionDefinition {

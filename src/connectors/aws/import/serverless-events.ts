@@ -1,6 +1,6 @@
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { EVENT_BUS, isCall, listOf, tableOf, TOPIC } from './intrinsics.js';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { EVENT_BUS, isCall, listOf, tableOf, TOPIC } from './intrinsics.ts';
 
 /** Merges as the framework does: maps by key and lists by position. The call of a function is replaced as a whole. */
 export function deepMerged(earlier: unknown, later: unknown): unknown {

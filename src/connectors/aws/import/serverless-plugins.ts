@@ -1,7 +1,7 @@
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { listOf, QUEUE, tableOf } from './intrinsics.js';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { listOf, QUEUE, tableOf } from './intrinsics.ts';
 
 const REFERENCE = /#\{([^{}]+)\}/g;
 /** Lift's defaults. */

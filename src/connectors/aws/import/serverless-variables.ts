@@ -1,13 +1,13 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { checkNesting, ExpansionBudget } from '../../../input/files/expansion.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { readTextFile } from '../../../input/files/read-file.js';
-import { asText } from '../../../input/files/scalars.js';
-import { parseYaml } from '../../../input/files/yaml.js';
-import { parameterFlag } from '../../kit/import-notes.js';
-import type { ImportOptions } from '../../kit/importer.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
+import { checkNesting, ExpansionBudget } from '../../../input/files/expansion.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { readTextFile } from '../../../input/files/read-file.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import { parseYaml } from '../../../input/files/yaml.ts';
+import { parameterFlag } from '../../kit/import-notes.ts';
+import type { ImportOptions } from '../../kit/importer.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
 import {
   DEFAULT_ACCOUNT,
   DEFAULT_REGION,
@@ -16,8 +16,8 @@ import {
   UNRESOLVED,
   Unresolved,
   unresolved,
-} from './intrinsics.js';
-import { liftQueueId } from './serverless-plugins.js';
+} from './intrinsics.ts';
+import { liftQueueId } from './serverless-plugins.ts';
 
 /** Levels of variables that refer to variables. */
 const DEPTH_MAX = 100;

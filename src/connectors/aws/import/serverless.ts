@@ -1,12 +1,12 @@
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { lostFilterKey, unfiltered } from './filters.js';
-import { SAM_FUNCTION } from './functions.js';
-import { listOf, tableOf, UNRESOLVED } from './intrinsics.js';
-import { capitalized, deepMerged, samEvent, samRuleEvents } from './serverless-events.js';
-import { hasHashReferences, liftQueue, withHashReferences } from './serverless-plugins.js';
-import { Variables, type ServerlessOptions } from './serverless-variables.js';
-import type { StackSource } from './template-file.js';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { lostFilterKey, unfiltered } from './filters.ts';
+import { SAM_FUNCTION } from './functions.ts';
+import { listOf, tableOf, UNRESOLVED } from './intrinsics.ts';
+import { capitalized, deepMerged, samEvent, samRuleEvents } from './serverless-events.ts';
+import { hasHashReferences, liftQueue, withHashReferences } from './serverless-plugins.ts';
+import { Variables, type ServerlessOptions } from './serverless-variables.ts';
+import type { StackSource } from './template-file.ts';
 
 type Skip = (place: string, reason: string) => void;
 type Resources = Record<string, unknown>;

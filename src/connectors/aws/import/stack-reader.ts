@@ -1,8 +1,8 @@
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { isFilterKey, lostFilterKey, unfiltered } from './filters.js';
-import { listOf, shortEventName, tableOf, Unresolved, unresolved, type Intrinsics } from './intrinsics.js';
-import type { Plan } from './plan.js';
-import type { Stack } from './stack.js';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { isFilterKey, lostFilterKey, unfiltered } from './filters.ts';
+import { listOf, shortEventName, tableOf, Unresolved, unresolved, type Intrinsics } from './intrinsics.ts';
+import type { Plan } from './plan.ts';
+import type { Stack } from './stack.ts';
 
 /** Computes the properties of a stack's resources. A property that cannot be computed is skipped with a note in the plan. */
 export class StackReader {

@@ -1,12 +1,12 @@
 import { resolve } from 'node:path';
-import { ContentError } from '../../../input/files/problem.js';
-import { FileError } from '../../../input/files/read-file.js';
-import { asText } from '../../../input/files/scalars.js';
-import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
-import { nameProperty, tableOf } from './intrinsics.js';
-import { isServerless, readServerless } from './serverless.js';
-import { Stack, type PeerStacks } from './stack.js';
-import { readTemplate } from './template-file.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { FileError } from '../../../input/files/read-file.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import type { ForeignFile, ImportOptions } from '../../kit/importer.ts';
+import { nameProperty, tableOf } from './intrinsics.ts';
+import { isServerless, readServerless } from './serverless.ts';
+import { Stack, type PeerStacks } from './stack.ts';
+import { readTemplate } from './template-file.ts';
 
 /** Stacks of one import, nested ones included. */
 const STACKS_MAX = 1_000;

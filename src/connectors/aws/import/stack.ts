@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readForeignFile } from '../../kit/foreign-file.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { asText } from '../../../input/files/scalars.js';
-import type { ImportOptions } from '../../kit/importer.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { cdkAssetOf } from './cdk-output.js';
+import { readForeignFile } from '../../kit/foreign-file.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import type { ImportOptions } from '../../kit/importer.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { cdkAssetOf } from './cdk-output.ts';
 import {
   DEFAULT_REGION,
   Intrinsics,
@@ -14,8 +14,8 @@ import {
   Unresolved,
   unresolved,
   type Deployment,
-} from './intrinsics.js';
-import { readTemplate, type StackSource } from './template-file.js';
+} from './intrinsics.ts';
+import { readTemplate, type StackSource } from './template-file.ts';
 
 /** What the stacks of one import know about each other. */
 export interface PeerStacks {

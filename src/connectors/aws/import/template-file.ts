@@ -1,10 +1,10 @@
 import { basename, parse } from 'node:path';
-import { parseForeignYaml } from '../../kit/foreign-file.js';
-import { asText } from '../../../input/files/scalars.js';
-import type { ForeignFile, ImportOptions } from '../../kit/importer.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { cdkStackOf } from './cdk-output.js';
-import { environmentRegion, tableOf } from './intrinsics.js';
+import { parseForeignYaml } from '../../kit/foreign-file.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import type { ForeignFile, ImportOptions } from '../../kit/importer.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { cdkStackOf } from './cdk-output.ts';
+import { environmentRegion, tableOf } from './intrinsics.ts';
 
 /** A template with what its deployment would say about it. */
 export interface StackSource {

@@ -1,6 +1,6 @@
-import type { Call } from '../shared/calls/operation.js';
-import type { Exchange } from '../requests/request-call.js';
-import type { PublishContext } from '../sns/publishing/context.js';
+import type { Call } from '../shared/calls/operation.ts';
+import type { Exchange } from '../requests/request-call.ts';
+import type { PublishContext } from '../sns/publishing/context.ts';
 
 /** A request for one of the routes under `/_aws/`. It is authenticated. */
 export interface InspectionRequest {

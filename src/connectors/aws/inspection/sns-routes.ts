@@ -1,13 +1,13 @@
 import { unescape } from 'node:querystring';
-import { tryParseBoundedObject } from '../../../base/json-depth.js';
-import { brokerForCall } from '../shared/access/call-broker.js';
-import { configFor, keyOf, keyOfArn } from '../shared/namespaces.js';
-import { requireCapturing } from '../sns/capture/capture.js';
-import type { SnsCapture } from '../sns/capture/capture-store.js';
-import { isPhoneNumber, OPT_OUT_KIND, phoneKey } from '../sns/sms/phone-numbers.js';
-import { tokenOfSubscription } from '../sns/subscriptions/tokens.js';
-import { checkEntryCount } from '../sns/topics/topic-limits.js';
-import { replyJson, type InspectionRequest } from './request.js';
+import { tryParseBoundedObject } from '../../../base/json-depth.ts';
+import { brokerForCall } from '../shared/access/call-broker.ts';
+import { configFor, keyOf, keyOfArn } from '../shared/namespaces.ts';
+import { requireCapturing } from '../sns/capture/capture.ts';
+import type { SnsCapture } from '../sns/capture/capture-store.ts';
+import { isPhoneNumber, OPT_OUT_KIND, phoneKey } from '../sns/sms/phone-numbers.ts';
+import { tokenOfSubscription } from '../sns/subscriptions/tokens.ts';
+import { checkEntryCount } from '../sns/topics/topic-limits.ts';
+import { replyJson, type InspectionRequest } from './request.ts';
 
 /** The region that LocalStack reports when a request names none. */
 const DEFAULT_REGION = 'us-east-1';

@@ -1,17 +1,17 @@
 import { existsSync } from 'node:fs';
-import { realTime } from '../../../base/clock.js';
-import type { ConnectorContext } from '../../kit/connector.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.js';
-import type { AwsConfig } from '../config/config.js';
-import { pathOf } from '../wire/request.js';
+import { realTime } from '../../../base/clock.ts';
+import type { ConnectorContext } from '../../kit/connector.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import { noteOnRunningScript, type InitProgress } from '../../kit/lifetime.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { pathOf } from '../wire/request.ts';
 import {
   FORWARDING_ADVICE as ADVICE,
   refuseService,
   SERVED,
   serviceOf,
   unsupportedServiceText,
-} from '../requests/service-refusal.js';
+} from '../requests/service-refusal.ts';
 
 const PREFIX = '/_localstack/';
 const MESSAGING: readonly string[] = ['sns', 'sqs'];

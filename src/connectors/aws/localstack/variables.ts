@@ -1,5 +1,5 @@
-import type { ForeignReader, ForeignValue } from '../../kit/foreign-settings.js';
-import { isLoopbackHost } from '../../../transport/net/loopback.js';
+import type { ForeignReader, ForeignValue } from '../../kit/foreign-settings.ts';
+import { isLoopbackHost } from '../../../transport/net/loopback.ts';
 
 const DEFAULT_PORT = '4566';
 /** LocalStack serves HTTPS there, with its own certificate. */

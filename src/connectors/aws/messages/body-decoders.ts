@@ -1,11 +1,11 @@
-import { readBodyObject } from '../../../base/body-json.js';
-import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { isObject } from '../../../base/json.js';
-import type { Tags } from '../../../core/message.js';
-import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
-import { ATTRIBUTE_TAG } from '../sqs/messages/message-tags.js';
-import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.js';
-import { fromBase64 } from '../wire/text.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import { jsonLimitProblem } from '../../../base/json-limits.ts';
+import { isObject } from '../../../base/json.ts';
+import type { Tags } from '../../../core/message.ts';
+import type { BodyDecoder } from '../../kit/decoding/body-decoder.ts';
+import { ATTRIBUTE_TAG } from '../sqs/messages/message-tags.ts';
+import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.ts';
+import { fromBase64 } from '../wire/text.ts';
 
 /** No envelope has this many values. Other JSON that does would take long to parse. */
 const ENVELOPE_LIMITS = { valuesMax: 20_000, containersMax: 10_000 };

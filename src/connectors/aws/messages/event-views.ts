@@ -1,17 +1,17 @@
-import { percentDecode } from '../../../base/percent.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { NO_TAGS, type Tags } from '../../../core/message.js';
+import { percentDecode } from '../../../base/percent.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { NO_TAGS, type Tags } from '../../../core/message.ts';
 import {
   PLAIN_VIEW,
   type PropertyTexts,
   type ProtocolView,
   type ContentDetails,
-} from '../../../core/ports/observer.js';
-import { SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
-import { sqsViewOf } from '../sqs/messages/sqs-view.js';
-import type { MessageAttribute } from '../wire/message-attributes.js';
-import { isBodyOnly } from '../wire/origin.js';
-import { numberTypeOf } from '../../kit/portable/message.js';
+} from '../../../core/ports/observer.ts';
+import { SYSTEM_TAGS } from '../sqs/messages/message-tags.ts';
+import { sqsViewOf } from '../sqs/messages/sqs-view.ts';
+import type { MessageAttribute } from '../wire/message-attributes.ts';
+import { isBodyOnly } from '../wire/origin.ts';
+import { numberTypeOf } from '../../kit/portable/message.ts';
 
 const AWS_DETAILS: ContentDetails = {
   propertyAliases: { MessageGroupId: 'groupId', deduplicationId: 'MessageDeduplicationId' },

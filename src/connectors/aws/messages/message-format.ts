@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { readBodyObject } from '../../../base/body-json.js';
-import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Tags } from '../../../core/message.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import type { BrowsedMessage, Replacement } from '../../../core/browse-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Tags } from '../../../core/message.ts';
 import {
   changesOf,
   deadLetterOf,
@@ -13,24 +13,24 @@ import {
   type DeadLetterOrigin,
   type MessageFormat,
   type Redrive,
-} from '../../kit/resources/message-format.js';
-import { isTable } from '../../../input/schemas/read.js';
-import { attributeTexts, SQS_VIEW } from './event-views.js';
-import { brokerErrorOf } from '../shared/calls/in-process-call.js';
-import { groupOfChannel } from '../shared/names.js';
-import { readMessageAttributes } from '../sqs/messages/message-attributes.js';
-import { groupPlace } from '../sqs/messages/message-group-channel.js';
-import { ATTRIBUTE_TAG, SYSTEM_TAGS } from '../sqs/messages/message-tags.js';
-import { dedupIdOf, ENCODING_ATTRIBUTE, sqsViewOf } from '../sqs/messages/sqs-view.js';
-import { md5Hex } from '../wire/md5.js';
+} from '../../kit/resources/message-format.ts';
+import { isTable } from '../../../input/schemas/read.ts';
+import { attributeTexts, SQS_VIEW } from './event-views.ts';
+import { brokerErrorOf } from '../shared/calls/in-process-call.ts';
+import { groupOfChannel } from '../shared/names.ts';
+import { readMessageAttributes } from '../sqs/messages/message-attributes.ts';
+import { groupPlace } from '../sqs/messages/message-group-channel.ts';
+import { ATTRIBUTE_TAG, SYSTEM_TAGS } from '../sqs/messages/message-tags.ts';
+import { dedupIdOf, ENCODING_ATTRIBUTE, sqsViewOf } from '../sqs/messages/sqs-view.ts';
+import { md5Hex } from '../wire/md5.ts';
 import {
   attributeSize,
   decodeAttributes,
   encodeAttributes,
   type MessageAttribute,
-} from '../wire/message-attributes.js';
-import { decodeOrigin, encodeOrigin, type SqsOrigin } from '../wire/origin.js';
-import { fromBase64, isLegalText } from '../wire/text.js';
+} from '../wire/message-attributes.ts';
+import { decodeOrigin, encodeOrigin, type SqsOrigin } from '../wire/origin.ts';
+import { fromBase64, isLegalText } from '../wire/text.ts';
 
 /** A message that SQS or SNS sent, decoded. */
 interface Draft {

@@ -1,4 +1,4 @@
-import type { ConstraintKind } from './violations.js';
+import type { ConstraintKind } from './violations.ts';
 
 /** Constraints of a model that the point `aws-request-model` leaves alone, because another check has the answer. */
 interface Exemption {

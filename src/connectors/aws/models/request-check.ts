@@ -1,11 +1,11 @@
-import { NO_REGION } from '../config/namespace-schema.js';
-import type { Input } from '../shared/calls/input.js';
-import { isExempt } from './exemptions.js';
-import { INPUTS as events } from './gen/events.js';
-import { INPUTS as scheduler } from './gen/scheduler.js';
-import { INPUTS as sns } from './gen/sns.js';
-import { INPUTS as sqs } from './gen/sqs.js';
-import type { ModelShape } from './shape.js';
+import { NO_REGION } from '../config/namespace-schema.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { isExempt } from './exemptions.ts';
+import { INPUTS as events } from './gen/events.ts';
+import { INPUTS as scheduler } from './gen/scheduler.ts';
+import { INPUTS as sns } from './gen/sns.ts';
+import { INPUTS as sqs } from './gen/sqs.ts';
+import type { ModelShape } from './shape.ts';
 import {
   checkBounds,
   checkText,
@@ -14,7 +14,7 @@ import {
   MISSING,
   placeOf,
   type BrokenRule,
-} from './violations.js';
+} from './violations.ts';
 
 /** The input of each operation, by service and name. */
 export const MODELS: Readonly<Record<string, Readonly<Record<string, ModelShape>> | undefined>> = {

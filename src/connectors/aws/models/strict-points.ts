@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 export const MODEL_POINTS = strictPoints('All AWS services', {
   'aws-request-model': {

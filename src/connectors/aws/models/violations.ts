@@ -1,5 +1,5 @@
 /* Checks values against the shapes of AWS's service models, and words the results as AWS's request framework does. */
-import type { ModelShape } from './shape.js';
+import type { ModelShape } from './shape.ts';
 
 /** Characters of a value that an error repeats. */
 const SHOWN_CHARS_MAX = 300;

@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http';
 import { finished } from 'node:stream/promises';
-import type { Clock } from '../../../base/clock.js';
-import { OTHER_SERVICES_LIMITS } from './limits.js';
-import { endToEnd, readDocument, type Upstream } from './upstream.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock } from '../../../base/clock.ts';
+import { OTHER_SERVICES_LIMITS } from './limits.ts';
+import { endToEnd, readDocument, type Upstream } from './upstream.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** A client's request on Node's HTTP server. */
 export interface Relayed {

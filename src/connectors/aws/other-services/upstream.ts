@@ -3,7 +3,7 @@ import { request as httpRequest, type ClientRequest, type IncomingMessage } from
 import { request as httpsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
 import type { Readable } from 'node:stream';
-import { OTHER_SERVICES_LIMITS } from './limits.js';
+import { OTHER_SERVICES_LIMITS } from './limits.ts';
 
 /** These describe one connection (RFC 9110 section 7.6.1). Node frames a body again if it has `Transfer-Encoding`. */
 const HOP_HEADERS: ReadonlySet<string> = new Set([

@@ -1,10 +1,10 @@
-import { noteNameUse } from '../../kit/access/namespaces.js';
-import type { AwsConfig } from '../config/config.js';
-import type { Input } from '../shared/calls/input.js';
-import { ACCOUNT_ID, REGION } from '../config/namespace-schema.js';
-import { configFor } from '../shared/namespaces.js';
-import { credentialOf } from '../wire/request.js';
-import type { AwsContext } from '../shared/context.js';
+import { noteNameUse } from '../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { ACCOUNT_ID, REGION } from '../config/namespace-schema.ts';
+import { configFor } from '../shared/namespaces.ts';
+import { credentialOf } from '../wire/request.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 /** The parts of a request that tell its region and account. */
 interface Caller {

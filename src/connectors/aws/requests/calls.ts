@@ -1,19 +1,19 @@
-import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.js';
-import { authorize } from '../../kit/access/declarations.js';
-import { brokerForCall } from '../shared/access/call-broker.js';
-import type { Signers } from './signers.js';
-import type { AwsConfig } from '../config/config.js';
-import type { Service } from '../shared/errors.js';
-import { callerConfig, noteCaller } from './caller-namespace.js';
-import type { Call, Operation, ServiceOperation } from '../shared/calls/operation.js';
-import { accessKeyOf, pathOf } from '../wire/request.js';
-import type { Input } from '../shared/calls/input.js';
-import { isSend, type SendRequest } from './refused-sends.js';
-import { RequestCall, type CallHost, type Exchange } from './request-call.js';
-import { callAsDeclared } from '../event-model/checked-calls.js';
-import type { EndpointContext } from './context.js';
+import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import { authorize } from '../../kit/access/declarations.ts';
+import { brokerForCall } from '../shared/access/call-broker.ts';
+import type { Signers } from './signers.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { Service } from '../shared/errors.ts';
+import { callerConfig, noteCaller } from './caller-namespace.ts';
+import type { Call, Operation, ServiceOperation } from '../shared/calls/operation.ts';
+import { accessKeyOf, pathOf } from '../wire/request.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { isSend, type SendRequest } from './refused-sends.ts';
+import { RequestCall, type CallHost, type Exchange } from './request-call.ts';
+import { callAsDeclared } from '../event-model/checked-calls.ts';
+import type { EndpointContext } from './context.ts';
 
 /** The access keys that are stored as a message's sender id. AWS's own have only letters and digits. */
 const ACCESS_KEY = /^[\x21-\x7e]{1,128}$/;

@@ -1,11 +1,11 @@
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { ANONYMOUS_BODY_BYTES_MAX } from '../../kit/access/identity.js';
-import type { Authentication } from '../shared/access/authentication.js';
-import type { Service } from '../shared/errors.js';
-import { headOf } from './query-operation.js';
-import type { Exchange } from './request-call.js';
-import { AwsError } from '../wire/error.js';
-import { queryRequest } from '../wire/request.js';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { ANONYMOUS_BODY_BYTES_MAX } from '../../kit/access/identity.ts';
+import type { Authentication } from '../shared/access/authentication.ts';
+import type { Service } from '../shared/errors.ts';
+import { headOf } from './query-operation.ts';
+import type { Exchange } from './request-call.ts';
+import { AwsError } from '../wire/error.ts';
+import { queryRequest } from '../wire/request.ts';
 
 const NO_BODY = Buffer.alloc(0);
 

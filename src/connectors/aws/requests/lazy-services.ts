@@ -1,16 +1,16 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { RequestLine, RunningService, ServiceApi, ServiceEntry } from '../shared/lazy-service.js';
-import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
-import type { Deliveries } from '../deliveries/deliveries.js';
-import { EVENTBRIDGE } from '../events/entry.js';
-import { SCHEDULER } from '../scheduler/entry.js';
-import type { DeliveryContext } from '../deliveries/attempts.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { RequestLine, RunningService, ServiceApi, ServiceEntry } from '../shared/lazy-service.ts';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.ts';
+import type { Deliveries } from '../deliveries/deliveries.ts';
+import { EVENTBRIDGE } from '../events/entry.ts';
+import { SCHEDULER } from '../scheduler/entry.ts';
+import type { DeliveryContext } from '../deliveries/attempts.ts';
 
 /** The workers that deliver to the targets of rules and schedules. */
 const TARGET_DELIVERIES: ServiceEntry<DeliveryContext, Deliveries> = {
   usedWith: [{ kind: DELIVERY_QUEUE_KIND }],
-  load: async (services) => new (await import('../deliveries/deliveries.js')).Deliveries(services),
+  load: async (services) => new (await import('../deliveries/deliveries.ts')).Deliveries(services),
 };
 
 /** The parts of the AWS connector that are loaded on first use. */

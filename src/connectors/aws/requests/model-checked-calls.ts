@@ -1,12 +1,12 @@
-import { BrokerError } from '../../../core/errors.js';
-import { RequestCheck } from '../models/request-check.js';
-import { MODEL_POINTS } from '../models/strict-points.js';
-import { summarizeViolations } from '../models/violations.js';
-import type { Call } from '../shared/calls/operation.js';
-import { SNS_ERRORS } from '../shared/errors.js';
-import { AwsError } from '../wire/error.js';
-import { Calls } from './calls.js';
-import type { EndpointContext } from './context.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { RequestCheck } from '../models/request-check.ts';
+import { MODEL_POINTS } from '../models/strict-points.ts';
+import { summarizeViolations } from '../models/violations.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { SNS_ERRORS } from '../shared/errors.ts';
+import { AwsError } from '../wire/error.ts';
+import { Calls } from './calls.ts';
+import type { EndpointContext } from './context.ts';
 
 /** Replaces `Calls` while the point `aws-request-model` is enforced, so that other brokers pay nothing for it. */
 export class ModelCheckedCalls extends Calls {

@@ -1,5 +1,5 @@
-import { DurationHistogram } from '../../../base/duration-histogram.js';
-import type { MetricFamily } from '../../kit/connector.js';
+import { DurationHistogram } from '../../../base/duration-histogram.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
 
 interface Operation {
   readonly name: string;

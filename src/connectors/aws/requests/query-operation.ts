@@ -1,13 +1,13 @@
-import { COMMON_ERRORS, type Service } from '../shared/errors.js';
-import type { Operation } from '../shared/calls/operation.js';
-import type { Exchange } from './request-call.js';
-import { SNS_OPERATIONS } from '../sns/operations/index.js';
-import { SQS_OPERATIONS } from '../sqs/operations/index.js';
-import { STS_OPERATIONS } from '../sts/operations/index.js';
-import { AwsError } from '../wire/error.js';
-import { readQuery } from '../wire/query.js';
-import { pathOf, QUEUE_PATH, type QueryRequest, type RequestHead } from '../wire/request.js';
-import type { EndpointContext } from './context.js';
+import { COMMON_ERRORS, type Service } from '../shared/errors.ts';
+import type { Operation } from '../shared/calls/operation.ts';
+import type { Exchange } from './request-call.ts';
+import { SNS_OPERATIONS } from '../sns/operations/index.ts';
+import { SQS_OPERATIONS } from '../sqs/operations/index.ts';
+import { STS_OPERATIONS } from '../sts/operations/index.ts';
+import { AwsError } from '../wire/error.ts';
+import { readQuery } from '../wire/query.ts';
+import { pathOf, QUEUE_PATH, type QueryRequest, type RequestHead } from '../wire/request.ts';
+import type { EndpointContext } from './context.ts';
 
 /** Operations that are not accepted at a queue's own URL. */
 const NOT_ON_QUEUE_PATH: ReadonlySet<string> = new Set(['CreateQueue', 'ListQueues']);

@@ -1,21 +1,21 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import { UNNAMED } from '../../kit/refusals/excerpt.js';
-import { keysOf } from '../../kit/refusals/nearest-name.js';
-import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { queueUsedBy, topicUsedBy, type Asked } from '../shared/access/requirements.js';
-import { SNS_PREFIX, SQS_PREFIX } from '../shared/names.js';
-import { TOPIC_KIND } from '../sns/topics/topic-registry.js';
-import { QUEUE_KIND, type QueueContext } from '../sqs/queues/queue-registry.js';
-import { AwsError } from '../wire/error.js';
-import { jsonRequest, queryRequest } from '../wire/request.js';
-import type { BatchResult } from '../shared/calls/batch.js';
-import { brokerErrorOf } from '../shared/calls/in-process-call.js';
-import type { Input } from '../shared/calls/input.js';
-import { headOf } from './query-operation.js';
-import type { Exchange } from './request-call.js';
-import { UNKNOWN_HOST } from '../../../core/access/resource.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import { UNNAMED } from '../../kit/refusals/excerpt.ts';
+import { keysOf } from '../../kit/refusals/nearest-name.ts';
+import type { RefusedSend } from '../../kit/refusals/refused-sends.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { queueUsedBy, topicUsedBy, type Asked } from '../shared/access/requirements.ts';
+import { SNS_PREFIX, SQS_PREFIX } from '../shared/names.ts';
+import { TOPIC_KIND } from '../sns/topics/topic-registry.ts';
+import { QUEUE_KIND, type QueueContext } from '../sqs/queues/queue-registry.ts';
+import { AwsError } from '../wire/error.ts';
+import { jsonRequest, queryRequest } from '../wire/request.ts';
+import type { BatchResult } from '../shared/calls/batch.ts';
+import { brokerErrorOf } from '../shared/calls/in-process-call.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { headOf } from './query-operation.ts';
+import type { Exchange } from './request-call.ts';
+import { UNKNOWN_HOST } from '../../../core/access/resource.ts';
 
 /** The operations that send, each with the parameter that lists its entries if it is a batch. */
 const SENDS: ReadonlyMap<string, string | undefined> = new Map([

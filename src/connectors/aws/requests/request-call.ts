@@ -1,13 +1,13 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ForwardedExchange } from '../../kit/forwarding/http.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { isSecure } from '../../../transport/net/tls-gate.js';
-import type { Input } from '../shared/calls/input.js';
-import type { Call } from '../shared/calls/operation.js';
-import { originOf, type OwnPlace } from '../shared/urls.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import { connectionOfRequest } from '../../../transport/net/consumer-connection.js';
-import type { EndpointContext } from './context.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ForwardedExchange } from '../../kit/forwarding/http.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { isSecure } from '../../../transport/net/tls-gate.ts';
+import type { Input } from '../shared/calls/input.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { originOf, type OwnPlace } from '../shared/urls.ts';
+import type { ConsumerConnection } from '../../../core/ports/observer.ts';
+import { connectionOfRequest } from '../../../transport/net/consumer-connection.ts';
+import type { EndpointContext } from './context.ts';
 
 /** A client's request: received by this node, or forwarded by another one. */
 export type Exchange = HttpExchange | ForwardedExchange;

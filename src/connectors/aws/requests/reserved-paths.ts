@@ -1,6 +1,6 @@
-import { COMMON_ERRORS } from '../shared/errors.js';
-import { AwsError } from '../wire/error.js';
-import { pathOf } from '../wire/request.js';
+import { COMMON_ERRORS } from '../shared/errors.ts';
+import { AwsError } from '../wire/error.ts';
+import { pathOf } from '../wire/request.ts';
 
 const RESERVED = /^\/+_(aws|localstack)\//;
 

@@ -1,13 +1,13 @@
-import { AccessDenied } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import { channelArn } from '../shared/access/requirements.js';
-import type { AwsConfig } from '../config/config.js';
-import { COMMON_ERRORS, faultErrorsWith } from '../shared/errors.js';
-import type { Exchange } from './request-call.js';
-import { AwsError } from '../wire/error.js';
-import { JsonLimitError } from '../wire/json.js';
-import type { ServiceApi } from '../shared/lazy-service.js';
-import { chosenError } from '../../../core/ports/faults.js';
+import { AccessDenied } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { channelArn } from '../shared/access/requirements.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { COMMON_ERRORS, faultErrorsWith } from '../shared/errors.ts';
+import type { Exchange } from './request-call.ts';
+import { AwsError } from '../wire/error.ts';
+import { JsonLimitError } from '../wire/json.ts';
+import type { ServiceApi } from '../shared/lazy-service.ts';
+import { chosenError } from '../../../core/ports/faults.ts';
 
 /** Converts what an operation threw to an error of its service. The message of an internal error is not passed on. */
 export function serviceError(

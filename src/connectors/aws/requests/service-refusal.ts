@@ -1,7 +1,7 @@
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { LAZY_SERVICES } from './lazy-services.js';
-import { credentialOf, pathOf } from '../wire/request.js';
-import { escapeXml } from '../wire/xml.js';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import { LAZY_SERVICES } from './lazy-services.ts';
+import { credentialOf, pathOf } from '../wire/request.ts';
+import { escapeXml } from '../wire/xml.ts';
 
 /** LocalStack answers 501, but several SDKs retry every status from 500 up. */
 const STATUS = 400;

@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net';
-import { logRefusal } from '../../../base/refusal-log.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
-import type { Secret } from '../../kit/access/secrets.js';
-import { COMMON_ERRORS } from '../shared/errors.js';
-import type { Exchange } from './request-call.js';
-import { AwsError } from '../wire/error.js';
-import { accessKeyOf, type QueryRequest } from '../wire/request.js';
-import { checkSignatureHead, isSmallForm } from './early-authentication.js';
-import { mayComeUnsigned } from './query-operation.js';
-import type { EndpointContext } from './context.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import type { Secret } from '../../kit/access/secrets.ts';
+import { COMMON_ERRORS } from '../shared/errors.ts';
+import type { Exchange } from './request-call.ts';
+import { AwsError } from '../wire/error.ts';
+import { accessKeyOf, type QueryRequest } from '../wire/request.ts';
+import { checkSignatureHead, isSmallForm } from './early-authentication.ts';
+import { mayComeUnsigned } from './query-operation.ts';
+import type { EndpointContext } from './context.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** Verifies the signatures of requests, and remembers which access key has signed each. */
 export class Signers {

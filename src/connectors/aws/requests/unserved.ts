@@ -1,9 +1,9 @@
-import { isReservedPath } from './reserved-paths.js';
-import { refuseService, SERVED, serviceOf, unsupportedServiceText } from './service-refusal.js';
-import { isServedVersion, pathOf, queryRequest, QUEUE_PATH } from '../wire/request.js';
-import { isJsonRequest, isSmallForm } from './early-authentication.js';
-import { headOf } from './query-operation.js';
-import type { Exchange } from './request-call.js';
+import { isReservedPath } from './reserved-paths.ts';
+import { refuseService, SERVED, serviceOf, unsupportedServiceText } from './service-refusal.ts';
+import { isServedVersion, pathOf, queryRequest, QUEUE_PATH } from '../wire/request.ts';
+import { isJsonRequest, isSmallForm } from './early-authentication.ts';
+import { headOf } from './query-operation.ts';
+import type { Exchange } from './request-call.ts';
 
 /**
  * Answers a failed request if it was meant for a service whose SDK could not read an error of SQS, and returns whether it has. It is

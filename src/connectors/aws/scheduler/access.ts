@@ -1,13 +1,13 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { need, type Audit, type Need, type Right } from '../../kit/access/declarations.js';
-import { isolationNeeds, isOwner, type Owned } from '../shared/access/ownership.js';
-import { targetNeeds } from '../event-model/target-access.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call, OperationAccess } from '../shared/calls/operation.js';
-import { groupNeed, ownedSchedule, scheduleTargets } from '../event-model/scheduler/owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../event-model/scheduler/records.js';
-import { groupNames, listFilters, readInput, readSettings } from '../event-model/scheduler/schedule-input.js';
-import { namedSchedule } from './store.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { need, type Audit, type Need, type Right } from '../../kit/access/declarations.ts';
+import { isolationNeeds, isOwner, type Owned } from '../shared/access/ownership.ts';
+import { targetNeeds } from '../event-model/target-access.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call, OperationAccess } from '../shared/calls/operation.ts';
+import { groupNeed, ownedSchedule, scheduleTargets } from '../event-model/scheduler/owners.ts';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../event-model/scheduler/records.ts';
+import { groupNames, listFilters, readInput, readSettings } from '../event-model/scheduler/schedule-input.ts';
+import { namedSchedule } from './store.ts';
 
 function namedGroup({ services, input }: Call): string {
   return keyOf(services.config, readInput(groupNames, input).Name);

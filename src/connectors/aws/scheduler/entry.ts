@@ -1,10 +1,10 @@
-import { RULE_KIND, type RuleRecord } from '../event-model/events/records.js';
-import type { ServiceEntry } from '../shared/lazy-service.js';
-import { SCHEDULER_ERRORS } from '../event-model/scheduler/errors.js';
-import { GROUP_PREFIX, groupArn, groupOfChannel } from '../event-model/scheduler/names.js';
-import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.js';
-import type { Scheduler } from './scheduler.js';
-import type { EventsContext } from '../events/context.js';
+import { RULE_KIND, type RuleRecord } from '../event-model/events/records.ts';
+import type { ServiceEntry } from '../shared/lazy-service.ts';
+import { SCHEDULER_ERRORS } from '../event-model/scheduler/errors.ts';
+import { GROUP_PREFIX, groupArn, groupOfChannel } from '../event-model/scheduler/names.ts';
+import { PROGRESS_KIND, SCHEDULE_KIND } from '../event-model/scheduler/records.ts';
+import type { Scheduler } from './scheduler.ts';
+import type { EventsContext } from '../events/context.ts';
 
 const PATH =
   /^\/(?:schedules|schedule-groups)(?:[/?]|$)|^\/tags\/arn(?::|%3A)[\w-]+(?::|%3A)scheduler(?::|%3A)/i;
@@ -29,5 +29,5 @@ export const SCHEDULER: ServiceEntry<EventsContext, Scheduler> = {
     { kind: PROGRESS_KIND },
     { kind: RULE_KIND, matters: ({ value }) => (value as RuleRecord).schedule !== undefined },
   ],
-  load: async (services) => new (await import('./scheduler.js')).Scheduler(services),
+  load: async (services) => new (await import('./scheduler.ts')).Scheduler(services),
 };

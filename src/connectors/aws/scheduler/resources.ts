@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
 import {
   linkTo,
   registryCollection,
@@ -10,15 +10,15 @@ import {
   type ResourceCollection,
   type ResourceLink,
   type ResourceRouting,
-} from '../../kit/resources/resources.js';
-import { isListed } from '../shared/access/ownership.js';
-import type { AwsConfig } from '../config/config.js';
-import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
-import { destinationOf } from '../event-model/target.js';
-import { queueKeyOfArn } from '../shared/names.js';
-import { configFor, namespaceOf } from '../shared/namespaces.js';
-import { definitionOf } from './declared/definitions.js';
-import { SCHEDULE, SCHEDULE_GROUP } from './declared/kinds.js';
+} from '../../kit/resources/resources.ts';
+import { isListed } from '../shared/access/ownership.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.ts';
+import { destinationOf } from '../event-model/target.ts';
+import { queueKeyOfArn } from '../shared/names.ts';
+import { configFor, namespaceOf } from '../shared/namespaces.ts';
+import { definitionOf } from './declared/definitions.ts';
+import { SCHEDULE, SCHEDULE_GROUP } from './declared/kinds.ts';
 import {
   DEFAULT_GROUP,
   groupArn,
@@ -26,17 +26,17 @@ import {
   groupOfChannel,
   partsOfScheduleKey,
   scheduleArn,
-} from '../event-model/scheduler/names.js';
-import { ownedSchedule, scheduleRunAs } from '../event-model/scheduler/owners.js';
+} from '../event-model/scheduler/names.ts';
+import { ownedSchedule, scheduleRunAs } from '../event-model/scheduler/owners.ts';
 import {
   findGroup,
   GROUP_KIND,
   SCHEDULE_KIND,
   type GroupRecord,
   type ScheduleRecord,
-} from '../event-model/scheduler/records.js';
-import { sendingsOf } from '../event-model/scheduler/targets.js';
-import { nextTimesOf, timetableOfSchedule } from '../event-model/timing/timetable.js';
+} from '../event-model/scheduler/records.ts';
+import { sendingsOf } from '../event-model/scheduler/targets.ts';
+import { nextTimesOf, timetableOfSchedule } from '../event-model/timing/timetable.ts';
 
 /** The kinds of resources, by the kind of a target's destination. */
 const TARGET_KINDS: Readonly<Record<string, string>> = {

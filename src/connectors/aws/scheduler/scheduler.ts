@@ -1,21 +1,21 @@
-import { CONTROLLER } from '../../../core/ports/peer-partitions.js';
-import { Supervisor } from '../../kit/delivery/supervisor.js';
-import type { RunningService } from '../shared/lazy-service.js';
-import { ruleSource, scheduleSource } from './firing/sources.js';
-import { SCHEDULER_OPERATIONS } from './operations/index.js';
+import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
+import { Supervisor } from '../../kit/delivery/supervisor.ts';
+import type { RunningService } from '../shared/lazy-service.ts';
+import { ruleSource, scheduleSource } from './firing/sources.ts';
+import { SCHEDULER_OPERATIONS } from './operations/index.ts';
 import { unescape } from 'node:querystring';
-import { COMMON_ERRORS } from '../shared/errors.js';
-import { AwsError } from '../wire/error.js';
-import { parseJsonInput } from '../wire/json.js';
-import { pathOf } from '../wire/request.js';
-import type { EventsContext } from '../events/context.js';
-import { Engine, type FiringCounters } from './firing/engine.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { PartitionStore } from '../../../core/ports/partition-state.js';
-import { PlaceWatch } from '../../kit/delivery/place-watch.js';
-import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
-import type { AwsContext } from '../shared/context.js';
-import type { Source } from './firing/agenda.js';
+import { COMMON_ERRORS } from '../shared/errors.ts';
+import { AwsError } from '../wire/error.ts';
+import { parseJsonInput } from '../wire/json.ts';
+import { pathOf } from '../wire/request.ts';
+import type { EventsContext } from '../events/context.ts';
+import { Engine, type FiringCounters } from './firing/engine.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { PartitionStore } from '../../../core/ports/partition-state.ts';
+import { PlaceWatch } from '../../kit/delivery/place-watch.ts';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.ts';
+import type { AwsContext } from '../shared/context.ts';
+import type { Source } from './firing/agenda.ts';
 
 interface EnginePartition {
   readonly partition: number;

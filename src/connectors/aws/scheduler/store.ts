@@ -1,37 +1,37 @@
 import * as v from 'valibot';
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import type { Listing } from '../../kit/resources/listing.js';
-import { whole } from '../../../input/schemas/shapes.js';
-import type { AwsConfig } from '../config/config.js';
-import { requireDeliverable } from '../event-model/deliverable.js';
-import { destinationOf } from '../event-model/target.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call } from '../shared/calls/operation.js';
-import { pageOf, type Page } from '../shared/calls/paging.js';
-import { invalid } from '../event-model/scheduler/errors.js';
-import { groupArn, partsOfScheduleKey, scheduleArn, scheduleKey } from '../event-model/scheduler/names.js';
-import { scheduleTargets } from '../event-model/scheduler/owners.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import type { Listing } from '../../kit/resources/listing.ts';
+import { whole } from '../../../input/schemas/shapes.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { requireDeliverable } from '../event-model/deliverable.ts';
+import { destinationOf } from '../event-model/target.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { pageOf, type Page } from '../shared/calls/paging.ts';
+import { invalid } from '../event-model/scheduler/errors.ts';
+import { groupArn, partsOfScheduleKey, scheduleArn, scheduleKey } from '../event-model/scheduler/names.ts';
+import { scheduleTargets } from '../event-model/scheduler/owners.ts';
 import {
   findGroup,
   SCHEDULE_KIND,
   type GroupRecord,
   type ScheduleRecord,
-} from '../event-model/scheduler/records.js';
+} from '../event-model/scheduler/records.ts';
 import {
   readInput,
   readSettings,
   scheduleNames,
   type ScheduleSettings,
   type ScheduleTarget,
-} from '../event-model/scheduler/schedule-input.js';
-import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.js';
-import { realTime } from '../../../base/clock.js';
-import { tryParseJson, tryParseObject } from '../../../base/json.js';
-import { escapedPlaceholders, isFromAwsClient } from '../shared/lenience.js';
-import { FIFO_SUFFIX } from '../shared/names.js';
-import { START_GRACE_MS, timetableOfSchedule } from '../event-model/timing/timetable.js';
+} from '../event-model/scheduler/schedule-input.ts';
+import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.ts';
+import { realTime } from '../../../base/clock.ts';
+import { tryParseJson, tryParseObject } from '../../../base/json.ts';
+import { escapedPlaceholders, isFromAwsClient } from '../shared/lenience.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { START_GRACE_MS, timetableOfSchedule } from '../event-model/timing/timetable.ts';
 
 const PAGE_MAX = 100;
 const TAGS_MAX = 50;

@@ -1,16 +1,16 @@
-import type { Clients } from '../../kit/access/clients.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import type { AwsConfig } from '../config/config.js';
-import type { Grants } from '../../../core/access/grants.js';
-import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
-import type { CallRules } from '../../../transport/outgoing/call-rules.js';
+import type { Clients } from '../../kit/access/clients.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { Grants } from '../../../core/access/grants.ts';
+import type { RelaxedSettings } from '../../kit/relaxed-settings.ts';
+import type { CallRules } from '../../../transport/outgoing/call-rules.ts';
 
 /** What every AWS service may use. Each service extends it with its own parts, as `SqsContext` and `SnsContext` do. */
 export interface AwsContext {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { BrokerError } from '../../../core/errors.js';
-import type { ErrorKind } from '../../../core/errors.js';
-import { toAwsError } from './errors.js';
-import type { Service } from './errors.js';
-import { AwsError } from '../wire/error.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ErrorKind } from '../../../core/errors.ts';
+import { toAwsError } from './errors.ts';
+import type { Service } from './errors.ts';
+import { AwsError } from '../wire/error.ts';
 
 describe('the AWS error for each kind of core error', () => {
   it.each<[Service, ErrorKind, string, number]>([

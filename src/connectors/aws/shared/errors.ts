@@ -1,6 +1,6 @@
-import { BrokerError, type ErrorKind } from '../../../core/errors.js';
-import { AwsError, type AwsErrorKind } from '../wire/error.js';
-import { chosenError } from '../../../core/ports/faults.js';
+import { BrokerError, type ErrorKind } from '../../../core/errors.ts';
+import { AwsError, type AwsErrorKind } from '../wire/error.ts';
+import { chosenError } from '../../../core/ports/faults.ts';
 
 function modelled(type: string, code: string, status = 400): AwsErrorKind {
   return { type, code, status, modelled: true };

@@ -1,6 +1,6 @@
-import type { ErrorKind } from '../../../core/errors.js';
-import { COMMON_ERRORS, faultErrorsWith } from './errors.js';
-import { AwsError, type AwsErrorKind } from '../wire/error.js';
+import type { ErrorKind } from '../../../core/errors.ts';
+import { COMMON_ERRORS, faultErrorsWith } from './errors.ts';
+import { AwsError, type AwsErrorKind } from '../wire/error.ts';
 
 function modelled(type: string, status = 400): AwsErrorKind {
   return { type, code: type, status, modelled: true };

@@ -1,4 +1,4 @@
-import { closingQuote } from '../../../base/json-limits.js';
+import { closingQuote } from '../../../base/json-limits.ts';
 
 /* Paths are followed in the text of an event and not in its parsed form, so that numbers keep every digit. */
 

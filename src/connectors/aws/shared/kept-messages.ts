@@ -1,10 +1,10 @@
 // Outcomes for a message that the broker itself cannot deliver, although its target has not failed.
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import type { Outcome } from '../../kit/delivery/outcome.js';
-import { ADDED } from '../../kit/portable/additions.js';
-import type { AwsContext } from './context.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { Outcome } from '../../kit/delivery/outcome.ts';
+import { ADDED } from '../../kit/portable/additions.ts';
+import type { AwsContext } from './context.ts';
 
 const WAIT_MS = { min: 1_000, max: 480_000 } as const;
 const DEAD_LETTER_PREFIX = 'dead-letters.';

@@ -1,12 +1,12 @@
-import type { Supervisor } from '../../kit/delivery/supervisor.js';
-import type { ErrorKind } from '../../../core/errors.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Connector } from '../../kit/connector.js';
-import type { AwsConfig } from '../config/config.js';
-import type { ServiceOperation } from './calls/operation.js';
-import type { Input } from './calls/input.js';
-import type { AwsErrorKind } from '../wire/error.js';
-import type { AwsContext } from './context.js';
+import type { Supervisor } from '../../kit/delivery/supervisor.ts';
+import type { ErrorKind } from '../../../core/errors.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { Connector } from '../../kit/connector.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { ServiceOperation } from './calls/operation.ts';
+import type { Input } from './calls/input.ts';
+import type { AwsErrorKind } from '../wire/error.ts';
+import type { AwsContext } from './context.ts';
 
 /** The parts of a request that identify its service. */
 export interface RequestLine {

@@ -1,9 +1,9 @@
-import type { StrictPoint } from '../../../core/strict/points.js';
-import type { Call } from './calls/operation.js';
-import { NO_REGION } from '../config/namespace-schema.js';
-import { LENIENT_POINTS } from '../config/config.js';
-import { AwsError } from '../wire/error.js';
-import type { AwsContext } from './context.js';
+import type { StrictPoint } from '../../../core/strict/points.ts';
+import type { Call } from './calls/operation.ts';
+import { NO_REGION } from '../config/namespace-schema.ts';
+import { LENIENT_POINTS } from '../config/config.ts';
+import { AwsError } from '../wire/error.ts';
+import type { AwsContext } from './context.ts';
 
 /* What Polymq accepts although AWS does not. The rules are in the files named strict-points.ts. */
 

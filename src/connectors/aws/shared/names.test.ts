@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { awsConfigSchema } from '../config/config.js';
+import { awsConfigSchema } from '../config/config.ts';
 import {
   groupChannel,
   groupOfChannel,
@@ -8,8 +8,8 @@ import {
   queueChannel,
   queueNameOfArn,
   queueNameOfUrl,
-} from './names.js';
-import { pageOf } from './calls/paging.js';
+} from './names.ts';
+import { pageOf } from './calls/paging.ts';
 
 const config = v.parse(awsConfigSchema, {});
 

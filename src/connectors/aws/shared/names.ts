@@ -1,11 +1,11 @@
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import { TAKEN_SUFFIX } from '../../../core/group-names.js';
-import { keyOfArn, namespaceOf } from './namespaces.js';
-import { NO_REGION } from '../config/namespace-schema.js';
-import { nameOfKey } from '../../kit/access/namespaces.js';
-import { percentDecode, percentEncode } from '../../../base/percent.js';
-import type { AwsConfig } from '../config/config.js';
-import { sessionIdOf } from '../../kit/session-groups.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.ts';
+import { TAKEN_SUFFIX } from '../../../core/group-names.ts';
+import { keyOfArn, namespaceOf } from './namespaces.ts';
+import { NO_REGION } from '../config/namespace-schema.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
+import { percentDecode, percentEncode } from '../../../base/percent.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { sessionIdOf } from '../../kit/session-groups.ts';
 
 /** Every SQS queue's channel: `sqs.{name}`. */
 export const SQS_PREFIX = 'sqs.';

@@ -1,6 +1,6 @@
-import { keyPrefix, prefixOfKey } from '../../kit/access/namespaces.js';
-import type { AwsConfig } from '../config/config.js';
-import { ACCOUNT_ID, NO_REGION, REGION, type Namespace } from '../config/namespace-schema.js';
+import { keyPrefix, prefixOfKey } from '../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { ACCOUNT_ID, NO_REGION, REGION, type Namespace } from '../config/namespace-schema.ts';
 
 /*
  * Each call has its own `AwsConfig`, whose region and account are the caller's. These functions convert between names as that

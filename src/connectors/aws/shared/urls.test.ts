@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import * as v from 'valibot';
-import { awsConfigSchema } from '../config/config.js';
-import { originOf, queueUrl } from './urls.js';
-import type { Caller } from './urls.js';
+import { awsConfigSchema } from '../config/config.ts';
+import { originOf, queueUrl } from './urls.ts';
+import type { Caller } from './urls.ts';
 
 const config = v.parse(awsConfigSchema, {});
 const place = { config, port: 4566, secure: false };

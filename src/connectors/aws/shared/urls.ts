@@ -1,9 +1,9 @@
-import { clientOrigin } from '../../../transport/http/client-origin.js';
-import type { AwsConfig } from '../config/config.js';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
-import { queueNameOfUrl } from './names.js';
-import { defaultRegion, isDefaultRegion, keyOf, namespaceOf } from './namespaces.js';
-import { NO_REGION } from '../config/namespace-schema.js';
+import { clientOrigin } from '../../../transport/http/client-origin.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
+import { queueNameOfUrl } from './names.ts';
+import { defaultRegion, isDefaultRegion, keyOf, namespaceOf } from './namespaces.ts';
+import { NO_REGION } from '../config/namespace-schema.ts';
 
 /** The connector's own configuration and listening address. */
 export interface OwnPlace {

@@ -1,6 +1,6 @@
-import { addressRefusal, callRules, type CallRules } from '../../../transport/outgoing/call-rules.js';
-import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
-import type { Call } from './calls/operation.js';
+import { addressRefusal, callRules, type CallRules } from '../../../transport/outgoing/call-rules.ts';
+import type { OwnPorts } from '../../../transport/outgoing/own-ports.ts';
+import type { Call } from './calls/operation.ts';
 
 /** `list` is the value of `CONNECTORS_AWS_WEBHOOK_ALLOW`. */
 export function webhookRules(list: string, ownPorts: OwnPorts): CallRules {

@@ -1,24 +1,24 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { Audit, Need, Right } from '../../kit/access/declarations.js';
-import { digestOf } from '../../kit/access/secrets.js';
-import { hasRight } from '../../kit/delivery/run-as-user.js';
-import { isolationNeeds, isOwner, nonOwnerNeeds } from '../shared/access/ownership.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Audit, Need, Right } from '../../kit/access/declarations.ts';
+import { digestOf } from '../../kit/access/secrets.ts';
+import { hasRight } from '../../kit/delivery/run-as-user.ts';
+import { isolationNeeds, isOwner, nonOwnerNeeds } from '../shared/access/ownership.ts';
 import {
   givenText,
   queueNeed,
   redriveTargetNeed,
   topicIn,
   topicNeed,
-} from '../shared/access/requirements.js';
-import { queueKeyOfArn } from '../shared/names.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call, OperationAccess } from '../shared/calls/operation.js';
-import { subscriptionKeyOf } from './arn.js';
-import { findEndpoint } from './mobile-push/platform-registry.js';
-import { ownedSubscription, subscribedQueue } from './subscriptions/owner.js';
-import type { SubscriptionRecord } from './subscriptions/subscription.js';
-import type { TopicContext } from './topics/topic-registry.js';
+} from '../shared/access/requirements.ts';
+import { queueKeyOfArn } from '../shared/names.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call, OperationAccess } from '../shared/calls/operation.ts';
+import { subscriptionKeyOf } from './arn.ts';
+import { findEndpoint } from './mobile-push/platform-registry.ts';
+import { ownedSubscription, subscribedQueue } from './subscriptions/owner.ts';
+import type { SubscriptionRecord } from './subscriptions/subscription.ts';
+import type { TopicContext } from './topics/topic-registry.ts';
 
 /** For an operation that uses the topic in one parameter. */
 export function onTopic(right: Right, audit: Audit, parameter = 'TopicArn'): OperationAccess {

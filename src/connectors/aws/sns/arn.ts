@@ -1,10 +1,10 @@
-import { invalidSnsParameter, SNS_ERRORS } from '../shared/errors.js';
-import { optionalText, type Input } from '../shared/calls/input.js';
-import { NO_REGION } from '../config/namespace-schema.js';
-import { keyOfArn } from '../shared/namespaces.js';
-import type { Call } from '../shared/calls/operation.js';
-import { AwsError } from '../wire/error.js';
-import type { Topic, TopicContext } from './topics/topic-registry.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../shared/errors.ts';
+import { optionalText, type Input } from '../shared/calls/input.ts';
+import { NO_REGION } from '../config/namespace-schema.ts';
+import { keyOfArn } from '../shared/namespaces.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { AwsError } from '../wire/error.ts';
+import type { Topic, TopicContext } from './topics/topic-registry.ts';
 
 const ARN_PARTS = 6;
 

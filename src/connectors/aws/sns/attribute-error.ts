@@ -1,4 +1,4 @@
-import { invalidSnsParameter } from '../shared/errors.js';
+import { invalidSnsParameter } from '../shared/errors.ts';
 
 /** An invalid attribute value. The calling operation turns it into the error that the client sees. */
 export class AttributeError extends Error {}

@@ -1,7 +1,7 @@
-import type { PublishContext } from './publishing/context.js';
-import type { Authentication } from '../shared/access/authentication.js';
-import type { Webhooks } from './webhooks/webhooks.js';
-import type { Functions } from '../functions/functions.js';
+import type { PublishContext } from './publishing/context.ts';
+import type { Authentication } from '../shared/access/authentication.ts';
+import type { Webhooks } from './webhooks/webhooks.ts';
+import type { Functions } from '../functions/functions.ts';
 
 /** Everything that an SNS operation may use. Most operations ask only for `TopicContext` or `PublishContext`. */
 export interface SnsContext extends PublishContext {

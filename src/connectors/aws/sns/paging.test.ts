@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { snsPage } from './paging.js';
+import { snsPage } from './paging.ts';
 
 it.each(['', 'a', 'ab'])("gives a token in whole groups of base64, after a key that ends in '%s'", (end) => {
   const keys = Array.from({ length: 101 }, (_, i) => `${100 + i}${end}`);

@@ -1,9 +1,9 @@
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Listing } from '../../kit/resources/listing.js';
-import { invalidSnsParameter } from '../shared/errors.js';
-import { optionalText, type Input } from '../shared/calls/input.js';
-import { pageOf, type Page } from '../shared/calls/paging.js';
-import type { AwsContext } from '../shared/context.js';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { Listing } from '../../kit/resources/listing.ts';
+import { invalidSnsParameter } from '../shared/errors.ts';
+import { optionalText, type Input } from '../shared/calls/input.ts';
+import { pageOf, type Page } from '../shared/calls/paging.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 const PAGE_ITEMS = 100;
 

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 export const SNS_POINTS = strictPoints('SNS', {
   'sns-topic-missing': {

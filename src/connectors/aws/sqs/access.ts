@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { tryParseObject } from '../../../base/json.js';
-import type { Audit, Need, Right } from '../../kit/access/declarations.js';
-import { givenText, queueNeed, queueUsedBy, redriveTargetNeed } from '../shared/access/requirements.js';
-import { queueKeyOfArn } from '../shared/names.js';
-import { keyOf } from '../shared/namespaces.js';
-import type { Call, OperationAccess } from '../shared/calls/operation.js';
-import { moveRunAs } from './redrive/move-owner.js';
-import type { QueueContext } from './queues/queue-registry.js';
+import { tryParseObject } from '../../../base/json.ts';
+import type { Audit, Need, Right } from '../../kit/access/declarations.ts';
+import { givenText, queueNeed, queueUsedBy, redriveTargetNeed } from '../shared/access/requirements.ts';
+import { queueKeyOfArn } from '../shared/names.ts';
+import { keyOf } from '../shared/namespaces.ts';
+import type { Call, OperationAccess } from '../shared/calls/operation.ts';
+import { moveRunAs } from './redrive/move-owner.ts';
+import type { QueueContext } from './queues/queue-registry.ts';
 
 /** For an operation that uses one queue. `find` must read the parameter that the operation reads, because a request may carry others. */
 export function onQueue(

@@ -1,5 +1,5 @@
-import { invalidValue } from '../shared/errors.js';
-import { optionalInteger, optionalText, type Input } from '../shared/calls/input.js';
+import { invalidValue } from '../shared/errors.ts';
+import { optionalInteger, optionalText, type Input } from '../shared/calls/input.ts';
 
 const RESULTS_MAX = 1_000;
 

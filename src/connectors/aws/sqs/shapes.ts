@@ -1,4 +1,4 @@
-import { flatList, flatMap, scalar, scalars, structure } from '../wire/shape.js';
+import { flatList, flatMap, scalar, scalars, structure } from '../wire/shape.ts';
 
 /** Shapes several SQS operations share. */
 export const attributeValue = scalars('DataType', 'StringValue', 'BinaryValue');

@@ -1,13 +1,13 @@
 import { hash } from 'node:crypto';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage, StoredMessage } from '../../../core/message.js';
-import type { QueueSettings } from '../../../core/queue-types.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { Change } from '../../../core/registry/types.js';
-import { SEPARATOR } from '../event-model/events/names.js';
-import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.js';
-import type { HandOver, Pending } from '../event-model/target.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { OutgoingMessage, StoredMessage } from '../../../core/message.ts';
+import type { QueueSettings } from '../../../core/queue-types.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { SEPARATOR } from '../event-model/events/names.ts';
+import { DELIVERY_QUEUE_KIND } from '../event-model/events/records.ts';
+import type { HandOver, Pending } from '../event-model/target.ts';
 
 /** The target is stored as the message's origin, which no client can set. */
 const ORIGIN_PROTOCOL = 'aws-target';

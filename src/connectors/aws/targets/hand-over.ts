@@ -1,17 +1,17 @@
-import { move, requireStored } from '../../kit/delivery/move.js';
-import { Slice } from '../../../base/slices.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
-import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.js';
-import { mayDeliver } from './run-as.js';
-import { queueMessage, type LastBody } from './queue-message.js';
-import { destinationOf, type HandOver } from '../event-model/target.js';
-import { undeliverableReason } from '../event-model/deliverable.js';
-import type { Copies } from '../../kit/portable/writer.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
-import type { AwsContext } from '../shared/context.js';
-import { canReach } from '../shared/reach.js';
-import { isTransient } from '../shared/errors.js';
+import { move, requireStored } from '../../kit/delivery/move.ts';
+import { Slice } from '../../../base/slices.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
+import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.ts';
+import { mayDeliver } from './run-as.ts';
+import { queueMessage, type LastBody } from './queue-message.ts';
+import { destinationOf, type HandOver } from '../event-model/target.ts';
+import { undeliverableReason } from '../event-model/deliverable.ts';
+import type { Copies } from '../../kit/portable/writer.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
+import type { AwsContext } from '../shared/context.ts';
+import { canReach } from '../shared/reach.ts';
+import { isTransient } from '../shared/errors.ts';
 
 /** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
 const ENTRY_MESSAGES_MAX = 10_000;

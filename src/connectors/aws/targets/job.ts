@@ -1,8 +1,8 @@
-import type { Delivery } from '../../../core/queue-types.js';
-import type { LoopSignals } from '../../kit/delivery/delivery-loop.js';
-import { postDetails, type PostResult } from '../../../transport/outgoing/post-events.js';
-import type { HandOver } from '../event-model/target.js';
-import type { AwsContext } from '../shared/context.js';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { LoopSignals } from '../../kit/delivery/delivery-loop.ts';
+import { postDetails, type PostResult } from '../../../transport/outgoing/post-events.ts';
+import type { HandOver } from '../event-model/target.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 /** AWS's defaults and maximums of a retry policy. */
 export const RETRIES_MAX = 185;

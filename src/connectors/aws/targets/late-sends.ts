@@ -1,14 +1,14 @@
-import { afterJump, type Clock } from '../../../base/clock.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { topicResource } from '../shared/access/requirements.js';
-import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.js';
-import type { Publication } from '../sns/publishing/publication.js';
-import { QUEUE_ATTRIBUTES } from '../config/queue-attribute-table.js';
-import { DEDUP_WINDOW_MS, numericAttribute } from '../sqs/queues/queue-attributes.js';
-import type { Queue } from '../sqs/queues/queue-registry.js';
-import type { Topic } from '../sns/topics/topic-registry.js';
-import type { HandOver } from '../event-model/target.js';
-import type { AwsContext } from '../shared/context.js';
+import { afterJump, type Clock } from '../../../base/clock.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { topicResource } from '../shared/access/requirements.ts';
+import { SCHEDULER_POINTS } from '../event-model/scheduler/strict-points.ts';
+import type { Publication } from '../sns/publishing/publication.ts';
+import { QUEUE_ATTRIBUTES } from '../config/queue-attribute-table.ts';
+import { DEDUP_WINDOW_MS, numericAttribute } from '../sqs/queues/queue-attributes.ts';
+import type { Queue } from '../sqs/queues/queue-registry.ts';
+import type { Topic } from '../sns/topics/topic-registry.ts';
+import type { HandOver } from '../event-model/target.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 /*
  * A long jump of the test clock fires some occurrences later than their scheduled time, many at once (see `scheduler/firing/jumps.ts`).

@@ -1,14 +1,14 @@
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { Call } from '../shared/calls/operation.js';
-import { inProcessCall } from '../shared/calls/in-process-call.js';
-import type { Input } from '../shared/calls/input.js';
-import { checkMessage, prepareMessage } from '../sqs/messages/outgoing-message.js';
-import { AwsError } from '../wire/error.js';
-import { permanentFailure, type Failure, type HandOver } from '../event-model/target.js';
-import { sentOnTime } from './late-sends.js';
-import { senderRefusal } from '../sqs/queues/sender-policy.js';
-import type { AwsContext } from '../shared/context.js';
-import type { QueueContext } from '../sqs/queues/queue-registry.js';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import { inProcessCall } from '../shared/calls/in-process-call.ts';
+import type { Input } from '../shared/calls/input.ts';
+import { checkMessage, prepareMessage } from '../sqs/messages/outgoing-message.ts';
+import { AwsError } from '../wire/error.ts';
+import { permanentFailure, type Failure, type HandOver } from '../event-model/target.ts';
+import { sentOnTime } from './late-sends.ts';
+import { senderRefusal } from '../sqs/queues/sender-policy.ts';
+import type { AwsContext } from '../shared/context.ts';
+import type { QueueContext } from '../sqs/queues/queue-registry.ts';
 
 const SENDER_ID = 'events.amazonaws.com';
 

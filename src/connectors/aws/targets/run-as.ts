@@ -1,19 +1,19 @@
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { need } from '../../kit/access/declarations.js';
-import { pauseReason, type RunAsUser } from '../../kit/delivery/run-as-user.js';
-import type { AwsConfig } from '../config/config.js';
-import { scheduleRunAs, scheduleTargets } from '../event-model/scheduler/owners.js';
-import type { ScheduleRecord } from '../event-model/scheduler/records.js';
-import { destinationRunAs, ruleRunAs } from '../event-model/events/owners.js';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { need } from '../../kit/access/declarations.ts';
+import { pauseReason, type RunAsUser } from '../../kit/delivery/run-as-user.ts';
+import type { AwsConfig } from '../config/config.ts';
+import { scheduleRunAs, scheduleTargets } from '../event-model/scheduler/owners.ts';
+import type { ScheduleRecord } from '../event-model/scheduler/records.ts';
+import { destinationRunAs, ruleRunAs } from '../event-model/events/owners.ts';
 import {
   DESTINATION_KIND,
   RULE_KIND,
   type DestinationRecord,
   type RuleRecord,
-} from '../event-model/events/records.js';
-import { targetNeeds } from '../event-model/target-access.js';
-import { destinationOf, type HandOver, type TargetDescription } from '../event-model/target.js';
-import type { AwsContext } from '../shared/context.js';
+} from '../event-model/events/records.ts';
+import { targetNeeds } from '../event-model/target-access.ts';
+import { destinationOf, type HandOver, type TargetDescription } from '../event-model/target.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 /** The part of a hand-over that says on whose behalf it is delivered. */
 export type Addressed = Pick<HandOver, 'queue' | 'target' | 'behalf'>;

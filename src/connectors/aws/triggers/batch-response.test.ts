@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { readBatchResponse } from './batch-response.js';
+import { readBatchResponse } from './batch-response.ts';
 
 const IDS = new Set(['a', 'b']);
 const REPORT = ['ReportBatchItemFailures' as const];

@@ -1,6 +1,6 @@
-import { isObject, tryParseJson } from '../../../base/json.js';
-import type { Item } from './batch.js';
-import type { TriggerSettings } from '../config/triggers-schema.js';
+import { isObject, tryParseJson } from '../../../base/json.ts';
+import type { Item } from './batch.ts';
+import type { TriggerSettings } from '../config/triggers-schema.ts';
 
 /** The ids of the messages that failed, or the reason why the response is invalid, which fails the whole batch. */
 export type BatchResponse = { readonly failed: ReadonlySet<string> } | { readonly reason: string };

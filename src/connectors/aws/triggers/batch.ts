@@ -1,23 +1,23 @@
-import type { Delivery } from '../../../core/queue-types.js';
-import type { MessageBatch } from '../../kit/delivery/batch-source.js';
-import { pause } from '../../kit/delivery/pause.js';
-import { postDetails, waitDetails } from '../../../transport/outgoing/post-events.js';
-import { inProcessCall } from '../shared/calls/in-process-call.js';
-import type { Call } from '../shared/calls/operation.js';
-import type { Queue } from '../sqs/queues/queue-registry.js';
-import { deleteAll, readReceipt, type Receipt } from '../sqs/receiving/receipt.js';
-import { changeAll } from '../sqs/receiving/visibility.js';
-import type { RecordFilter } from './filter-criteria.js';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { MessageBatch } from '../../kit/delivery/batch-source.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import { postDetails, waitDetails } from '../../../transport/outgoing/post-events.ts';
+import { inProcessCall } from '../shared/calls/in-process-call.ts';
+import type { Call } from '../shared/calls/operation.ts';
+import type { Queue } from '../sqs/queues/queue-registry.ts';
+import { deleteAll, readReceipt, type Receipt } from '../sqs/receiving/receipt.ts';
+import { changeAll } from '../sqs/receiving/visibility.ts';
+import type { RecordFilter } from './filter-criteria.ts';
 import {
   PAYLOAD_BYTES_MAX,
   type Handler,
   type Invocation,
   type TriggerCounters,
-} from '../functions/handler.js';
-import type { TriggerSettings } from '../config/triggers-schema.js';
-import { sqsRecord, type SqsRecord } from './sqs-event.js';
-import type { SqsContext } from '../sqs/context.js';
-import { requeue } from '../../../core/lease-ends.js';
+} from '../functions/handler.ts';
+import type { TriggerSettings } from '../config/triggers-schema.ts';
+import { sqsRecord, type SqsRecord } from './sqs-event.ts';
+import type { SqsContext } from '../sqs/context.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 const POLL_MS = 20_000;
 const EMPTY_EVENT_BYTES = '{"Records":[]}'.length;

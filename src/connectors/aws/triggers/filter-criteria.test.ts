@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { recordFilter, type RecordFilter } from './filter-criteria.js';
-import { triggerEntry } from '../config/triggers-schema.js';
-import type { SqsRecord } from './sqs-event.js';
+import { recordFilter, type RecordFilter } from './filter-criteria.ts';
+import { triggerEntry } from '../config/triggers-schema.ts';
+import type { SqsRecord } from './sqs-event.ts';
 
 function filterOf(pattern: object): RecordFilter {
   const trigger = { queue: 'q', function: 'f', filterCriteria: { filters: [{ pattern }] } };

@@ -1,15 +1,15 @@
-import { readBodyJson, readBodyObject, TooComplex } from '../../../base/body-json.js';
-import { Slice } from '../../../base/slices.js';
-import { JSON_DEPTH_MAX } from '../../../base/json-depth.js';
-import { StepLimitError } from '../../../base/step-budget.js';
-import { compilePattern, type EventPattern } from '../events/patterns/compile-pattern.js';
-import { EventFields } from '../events/patterns/event-fields.js';
-import { matches } from '../events/patterns/pattern.js';
-import { AttributeError } from '../sns/attribute-error.js';
-import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.js';
-import { filterBudget } from '../sns/filters/filter-values.js';
-import type { TriggerSettings } from '../config/triggers-schema.js';
-import type { SqsRecord } from './sqs-event.js';
+import { readBodyJson, readBodyObject, TooComplex } from '../../../base/body-json.ts';
+import { Slice } from '../../../base/slices.ts';
+import { JSON_DEPTH_MAX } from '../../../base/json-depth.ts';
+import { StepLimitError } from '../../../base/step-budget.ts';
+import { compilePattern, type EventPattern } from '../events/patterns/compile-pattern.ts';
+import { EventFields } from '../events/patterns/event-fields.ts';
+import { matches } from '../events/patterns/pattern.ts';
+import { AttributeError } from '../sns/attribute-error.ts';
+import { checkFilterPolicy, LAMBDA_PATTERNS } from '../sns/filters/filter-policy-check.ts';
+import { filterBudget } from '../sns/filters/filter-values.ts';
+import type { TriggerSettings } from '../config/triggers-schema.ts';
+import type { SqsRecord } from './sqs-event.ts';
 
 /** Whether the handler is to get a record. */
 export type RecordFilter = (record: SqsRecord) => Promise<boolean>;

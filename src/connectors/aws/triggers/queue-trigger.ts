@@ -1,17 +1,17 @@
-import { realTime } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { BatchSource, type BatchJob } from '../../kit/delivery/batch-source.js';
-import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
-import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
-import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.js';
-import { QUEUE_KIND, type Queue } from '../sqs/queues/queue-registry.js';
-import { readBatchResponse, sortItems } from './batch-response.js';
-import { Batch, type Completed, type Item, type TriggerPlan } from './batch.js';
-import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.js';
-import type { SqsContext } from '../sqs/context.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { postError } from '../../../transport/outgoing/post-events.js';
-import { targetOfQueue } from '../../kit/delivery/target-failures.js';
+import { realTime } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { BatchSource, type BatchJob } from '../../kit/delivery/batch-source.ts';
+import { DeliveryLoop } from '../../kit/delivery/delivery-loop.ts';
+import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.ts';
+import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.ts';
+import { QUEUE_KIND, type Queue } from '../sqs/queues/queue-registry.ts';
+import { readBatchResponse, sortItems } from './batch-response.ts';
+import { Batch, type Completed, type Item, type TriggerPlan } from './batch.ts';
+import { TIMEOUT_SECONDS_MAX } from '../config/triggers-schema.ts';
+import type { SqsContext } from '../sqs/context.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { postError } from '../../../transport/outgoing/post-events.ts';
+import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
 
 /** The handler's time limit on a queue whose visibility timeout is 0. */
 const FALLBACK_TIMEOUT_MS = 30_000;

@@ -1,10 +1,10 @@
-import type { Delivery } from '../../../core/queue-types.js';
-import { queueArn } from '../shared/names.js';
-import { configFor, defaultRegion, namespaceOf } from '../shared/namespaces.js';
-import type { Queue } from '../sqs/queues/queue-registry.js';
-import { readSystemSelection } from '../sqs/receiving/attribute-selection.js';
-import { ReceivedMessage } from '../sqs/receiving/received-message.js';
-import type { AwsContext } from '../shared/context.js';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { queueArn } from '../shared/names.ts';
+import { configFor, defaultRegion, namespaceOf } from '../shared/namespaces.ts';
+import type { Queue } from '../sqs/queues/queue-registry.ts';
+import { readSystemSelection } from '../sqs/receiving/attribute-selection.ts';
+import { ReceivedMessage } from '../sqs/receiving/received-message.ts';
+import type { AwsContext } from '../shared/context.ts';
 
 const ALL_SYSTEM_ATTRIBUTES = readSystemSelection([['All']]);
 

@@ -1,15 +1,15 @@
-import { Supervisor } from '../../kit/delivery/supervisor.js';
-import type { ConnectorContext } from '../../kit/connector.js';
-import { shownUrl, type Endpoint } from '../../kit/resources/resources.js';
-import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.js';
-import { recordFilter } from './filter-criteria.js';
-import type { TriggerPlan } from './batch.js';
-import { QueueTrigger } from './queue-trigger.js';
-import type { TriggerLists } from '../config/triggers-schema.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { Functions } from '../functions/functions.js';
-import type { AwsConfig } from '../config/config.js';
-import type { SqsContext } from '../sqs/context.js';
+import { Supervisor } from '../../kit/delivery/supervisor.ts';
+import type { ConnectorContext } from '../../kit/connector.ts';
+import { shownUrl, type Endpoint } from '../../kit/resources/resources.ts';
+import { queueKeyOfArn, SQS_PREFIX } from '../shared/names.ts';
+import { recordFilter } from './filter-criteria.ts';
+import type { TriggerPlan } from './batch.ts';
+import { QueueTrigger } from './queue-trigger.ts';
+import type { TriggerLists } from '../config/triggers-schema.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { Functions } from '../functions/functions.ts';
+import type { AwsConfig } from '../config/config.ts';
+import type { SqsContext } from '../sqs/context.ts';
 
 /** The triggers, which invoke functions with the messages of SQS queues. In a cluster, a trigger runs on the leader of its queue. */
 export class Triggers {

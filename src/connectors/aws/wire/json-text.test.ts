@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { escapeJson, isPlainJson } from './json-text.js';
+import { escapeJson, isPlainJson } from './json-text.ts';
 
 function compare(text: string): void {
   const bytes = Buffer.from(text);

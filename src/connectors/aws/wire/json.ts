@@ -1,7 +1,7 @@
 import { isAscii, isUtf8 } from 'node:buffer';
-import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
-import { tryParseObject } from '../../../base/json.js';
-import { errorSide, type AwsError } from './error.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.ts';
+import { tryParseObject } from '../../../base/json.ts';
+import { errorSide, type AwsError } from './error.ts';
 
 const BACKSLASH = 0x5c;
 

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { attributesMd5, decodeAttributes, encodeAttributes } from './message-attributes.js';
-import type { MessageAttribute } from './message-attributes.js';
+import { attributesMd5, decodeAttributes, encodeAttributes } from './message-attributes.ts';
+import type { MessageAttribute } from './message-attributes.ts';
 
 const text = (name: string, value: string, dataType = 'String'): MessageAttribute => ({
   name,

@@ -1,4 +1,4 @@
-import { md5Hex } from './md5.js';
+import { md5Hex } from './md5.ts';
 
 /** One typed attribute of a message. Text is UTF-8; binary values are their bytes. */
 export interface MessageAttribute {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { encodeAttributes } from './message-attributes.js';
-import { decodeOrigin, encodeOrigin, isBodyOnly } from './origin.js';
-import type { SqsOrigin } from './origin.js';
+import { encodeAttributes } from './message-attributes.ts';
+import { decodeOrigin, encodeOrigin, isBodyOnly } from './origin.ts';
+import type { SqsOrigin } from './origin.ts';
 
 const bare: SqsOrigin = {
   messageId: '0f1e2d3c-4b5a-4968-8877-665544332211',

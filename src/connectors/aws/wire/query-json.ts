@@ -1,6 +1,6 @@
-import { errorSide, type AwsError } from './error.js';
-import type { MapShape, Shape, StructureShape } from './shape.js';
-import type { XmlAnswer } from './xml.js';
+import { errorSide, type AwsError } from './error.ts';
+import type { MapShape, Shape, StructureShape } from './shape.ts';
+import type { XmlAnswer } from './xml.ts';
 
 /*
  * Answers of the Query protocol to clients that accept JSON, API Gateway's integrations among them: the structure of the XML

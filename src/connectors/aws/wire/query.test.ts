@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { SeededIds } from '../../../base/ids.js';
-import { parseForm, QUERY_PARAMETERS_MAX, readQuery } from './query.js';
-import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.js';
+import { SeededIds } from '../../../base/ids.ts';
+import { parseForm, QUERY_PARAMETERS_MAX, readQuery } from './query.ts';
+import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.ts';
 
 function parseText(form: string): Map<string, string> | undefined {
   return parseForm(Buffer.from(form, 'utf8'));

@@ -1,4 +1,4 @@
-import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
+import type { ListShape, MapShape, Shape, StructureShape } from './shape.ts';
 
 /** The limit on a request's parameters. Ten batch entries with ten attributes each have under 500. */
 export const QUERY_PARAMETERS_MAX = 5_000;

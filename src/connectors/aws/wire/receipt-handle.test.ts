@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.js';
+import { decodeReceiptHandle, encodeReceiptHandle } from './receipt-handle.ts';
 
 describe('receipt handles', () => {
   it('decode to the fields that they were encoded from', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { credentialOf, jsonRequest, pathOf, queryRequest } from './request.js';
-import type { RequestHead } from './request.js';
+import { credentialOf, jsonRequest, pathOf, queryRequest } from './request.ts';
+import type { RequestHead } from './request.ts';
 
 const signed = (service: string): string =>
   `AWS4-HMAC-SHA256 Credential=AKID/20260101/kubemq/${service}/aws4_request, SignedHeaders=host, Signature=00`;

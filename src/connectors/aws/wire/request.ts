@@ -1,4 +1,4 @@
-import { parseForm } from './query.js';
+import { parseForm } from './query.ts';
 
 /** The parts of an HTTP request that determine its protocol, service and operation. */
 export interface RequestHead {

@@ -1,7 +1,7 @@
 import { createHmac } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { SigningKey } from './signing-key.js';
+import { SigningKey } from './signing-key.ts';
 
 describe('a signing key', () => {
   it('matches HMAC-SHA-256 for consecutive texts of any length', async () => {

@@ -2,9 +2,9 @@ import { createHash, createHmac } from 'node:crypto';
 import { SignatureV4 } from '@smithy/signature-v4';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { isSignedWith, readSignature, timeOf } from './sigv4.js';
-import type { SignedRequest } from './sigv4.js';
-import { signingKey } from './signing-key.js';
+import { isSignedWith, readSignature, timeOf } from './sigv4.ts';
+import type { SignedRequest } from './sigv4.ts';
+import { signingKey } from './signing-key.ts';
 
 /** Amazon's own signer is the oracle. */
 class Sha256 {

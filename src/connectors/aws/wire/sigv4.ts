@@ -1,6 +1,6 @@
 import { hash, timingSafeEqual } from 'node:crypto';
-import type { SigningKey } from './signing-key.js';
-import { encodeUriStrictly } from '../../../base/percent.js';
+import type { SigningKey } from './signing-key.ts';
+import { encodeUriStrictly } from '../../../base/percent.ts';
 
 /*
  * AWS Signature Version 4, the server's side: header and presigned forms. Source: "Create a signed AWS API request" of the

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fromBase64, isLegalId, isLegalText } from './text.js';
+import { fromBase64, isLegalId, isLegalText } from './text.ts';
 
 describe('legal text', () => {
   it.each([' ', '\t\n\r', 'ü😀\ud7ff\ue000\ufffd', '\u007f'])('passes %j', (text) => {

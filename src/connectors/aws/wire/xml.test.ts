@@ -1,8 +1,8 @@
 import { XMLParser } from 'fast-xml-parser';
 import { describe, expect, it } from 'vitest';
-import { AwsError } from './error.js';
-import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.js';
-import { escapeXml, writeXmlAnswer, writeXmlError } from './xml.js';
+import { AwsError } from './error.ts';
+import { entryMap, flatList, flatMap, memberList, scalar, scalars, structure } from './shape.ts';
+import { escapeXml, writeXmlAnswer, writeXmlError } from './xml.ts';
 
 const answer = { operation: 'Op', namespace: 'urn:x', requestId: 'r-1' };
 

@@ -1,5 +1,5 @@
-import { errorSide, type AwsError } from './error.js';
-import type { ListShape, MapShape, Shape, StructureShape } from './shape.js';
+import { errorSide, type AwsError } from './error.ts';
+import type { ListShape, MapShape, Shape, StructureShape } from './shape.ts';
 
 // The characters that XML 1.0 cannot represent: control characters, lone surrogates, U+FFFE and U+FFFF.
 const NOT_XML = /[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu;

@@ -1,14 +1,14 @@
 import { create, fromJson } from '@bufbuild/protobuf';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import { resourceName } from '../names/resource-names.js';
-import { commitSchema } from '../schemas/operations/commit-schema.js';
-import { createSchema } from '../schemas/operations/create-schema.js';
-import type { SchemaServices } from '../schemas/revisions.js';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import { resourceName } from '../names/resource-names.ts';
+import { commitSchema } from '../schemas/operations/commit-schema.ts';
+import { createSchema } from '../schemas/operations/create-schema.ts';
+import type { SchemaServices } from '../schemas/revisions.ts';
 import {
   CommitSchemaRequestSchema,
   CreateSchemaRequestSchema,
   SchemaSchema,
-} from '../wire/gen/google/pubsub/v1/schema_pb.js';
+} from '../wire/gen/google/pubsub/v1/schema_pb.ts';
 
 /** The steps that create the declared schemas, and commit a revision where the latest has another definition. */
 export function schemaSteps(services: SchemaServices): readonly DeclarationStep[] {

@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.ts';
 
 const PUB_SUB = { protocolName: 'Google Pub/Sub', hasFullNames: true } as const;
 

@@ -10,31 +10,31 @@ import {
 import { FieldMaskSchema } from '@bufbuild/protobuf/wkt';
 import { isDeepStrictEqual } from 'node:util';
 import type * as v from 'valibot';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
   type Actor,
   type ConnectorResources,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
-import { requireAccess } from '../requests/access.js';
-import type { GcpConfig } from '../config.js';
-import { projectDeclarations } from '../emulator/projects.js';
-import { brokerErrorOf, invalidArgument } from '../errors.js';
-import { portableWriter, readPortable } from '../messages/portable.js';
-import { publishForAdmin } from '../publisher/admin-publish.js';
-import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.js';
-import { previewPublish } from '../publisher/preview.js';
-import { resourceName, type Collection } from '../names/resource-names.js';
-import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { gcpResources } from '../resources.js';
-import type { GcpServices } from '../services.js';
-import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.js';
-import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { subscriptionDefinition, topicDefinition } from './schema.js';
-import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.js';
+} from '../../kit/resources/resources.ts';
+import { requireAccess } from '../requests/access.ts';
+import type { GcpConfig } from '../config.ts';
+import { projectDeclarations } from '../emulator/projects.ts';
+import { brokerErrorOf, invalidArgument } from '../errors.ts';
+import { portableWriter, readPortable } from '../messages/portable.ts';
+import { publishForAdmin } from '../publisher/admin-publish.ts';
+import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.ts';
+import { previewPublish } from '../publisher/preview.ts';
+import { resourceName, type Collection } from '../names/resource-names.ts';
+import { prefixOfKey } from '../../kit/access/namespaces.ts';
+import { gcpResources } from '../resources.ts';
+import type { GcpServices } from '../services.ts';
+import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.ts';
+import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { subscriptionDefinition, topicDefinition } from './schema.ts';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.ts';
 
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string; readonly project?: string };
 type ServicesOf = (client: Client | undefined) => GcpServices;

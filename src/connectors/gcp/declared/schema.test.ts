@@ -1,9 +1,9 @@
 import type { DescMessage } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
-import type { MapForm } from '../../../input/files/form.js';
-import { closestName } from '../../../input/files/suggest.js';
-import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { SUBSCRIPTION_FORM, TOPIC_FORM } from './schema.js';
+import type { MapForm } from '../../../input/files/form.ts';
+import { closestName } from '../../../input/files/suggest.ts';
+import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { SUBSCRIPTION_FORM, TOPIC_FORM } from './schema.ts';
 
 function mismatches({ fields }: MapForm, message: DescMessage): string[] {
   const real = message.fields.flatMap(({ name, jsonName }) => [name, jsonName]);

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../../input/files/form.js';
-import { declarationsSetting } from '../../../input/schemas/settings.js';
-import { filledText, oneOf, openStructure, structure, tableOf } from '../../../input/schemas/shapes.js';
+import { PLAIN_NAME, writtenAs, type Form, type MapForm } from '../../../input/files/form.ts';
+import { declarationsSetting } from '../../../input/schemas/settings.ts';
+import { filledText, oneOf, openStructure, structure, tableOf } from '../../../input/schemas/shapes.ts';
 
 type Json = string | number | boolean | null | Json[] | { [name: string]: Json };
 

@@ -1,12 +1,12 @@
-import type { ConnectorContext } from '../../kit/connector.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import type { Actor, ConnectorResources } from '../../kit/resources/resources.js';
-import { statusOf } from '../errors.js';
-import type { Page } from '../rest/gateway.js';
-import { replyError } from '../rest/responses.js';
-import { DEFINITION_KIND, SCHEMA_KIND } from '../schemas/records.js';
-import type { GcpServices } from '../services.js';
+import type { ConnectorContext } from '../../kit/connector.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import type { Actor, ConnectorResources } from '../../kit/resources/resources.ts';
+import { statusOf } from '../errors.ts';
+import type { Page } from '../rest/gateway.ts';
+import { replyError } from '../rest/responses.ts';
+import { DEFINITION_KIND, SCHEMA_KIND } from '../schemas/records.ts';
+import type { GcpServices } from '../services.ts';
 
 const RESET: Actor = { client: undefined, senderId: 'reset' };
 

@@ -1,4 +1,4 @@
-import type { Declaration } from '../../kit/resources/declarations.js';
+import type { Declaration } from '../../kit/resources/declarations.ts';
 
 /** What comes between a topic and each of its subscriptions. A colon inside a push endpoint is followed by `//` or a port. */
 const SEPARATOR = /[;>]|:(?!\/\/|\d)/;

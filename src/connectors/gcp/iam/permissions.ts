@@ -1,5 +1,5 @@
-import type { Access } from '../../../core/access/resource.js';
-import type { Collection } from '../names/resource-names.js';
+import type { Access } from '../../../core/access/resource.ts';
+import type { Collection } from '../names/resource-names.ts';
 
 /**
  * The access that a Google permission corresponds to. `sight` is satisfied by any access to the

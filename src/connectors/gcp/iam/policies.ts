@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import { create, fromJson, toBinary, toJson, type JsonValue } from '@bufbuild/protobuf';
-import type { Broker, BrokerView } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
-import { invalidArgument } from '../errors.js';
-import { POLICY_KIND } from '../registry/records.js';
-import { missingResource, type Collection } from '../names/resource-names.js';
-import { KINDS, type Projects } from '../names/projects.js';
-import { PolicySchema, type Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
+import type { Broker, BrokerView } from '../../../core/broker-api.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { invalidArgument } from '../errors.ts';
+import { POLICY_KIND } from '../registry/records.ts';
+import { missingResource, type Collection } from '../names/resource-names.ts';
+import { KINDS, type Projects } from '../names/projects.ts';
+import { PolicySchema, type Policy } from '../wire/gen/google/iam/v1/policy_pb.ts';
 
 /** The etag that Google returns when no policy has been set. */
 const EMPTY_ETAG = Buffer.from('ACAB', 'base64');

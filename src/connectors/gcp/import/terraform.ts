@@ -1,29 +1,29 @@
 import { fromJson, type JsonObject } from '@bufbuild/protobuf';
-import { asBoolean, asNumber } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { filled, type ImportedFile, type ImportOptions } from '../../kit/importer.js';
-import { NotKnown, notKnown, orElse } from '../../kit/not-known.js';
+import { asBoolean, asNumber } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { filled, type ImportedFile, type ImportOptions } from '../../kit/importer.ts';
+import { NotKnown, notKnown, orElse } from '../../kit/not-known.ts';
 import type {
   ComputedAttribute,
   TerraformBlock,
   TerraformMapping,
   TerraformResource,
-} from '../../kit/terraform.js';
-import { DEFAULT_PROJECT } from '../config.js';
+} from '../../kit/terraform.ts';
+import { DEFAULT_PROJECT } from '../config.ts';
 import {
   checkNewSchemaId,
   checkNewSubscriptionId,
   checkNewTopicId,
   parseResourceName,
   type Collection,
-} from '../names/resource-names.js';
-import { checkPush } from '../push/push-endpoint.js';
-import { checkSubscription, EXPORTS } from '../registry/subscription-rules.js';
-import { checkTopic } from '../registry/topic-rules.js';
-import { compileRequested } from '../schemas/problems.js';
-import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { Encoding, SchemaSchema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { PUBSUB_MODULE } from './terraform-module.js';
+} from '../names/resource-names.ts';
+import { checkPush } from '../push/push-endpoint.ts';
+import { checkSubscription, EXPORTS } from '../registry/subscription-rules.ts';
+import { checkTopic } from '../registry/topic-rules.ts';
+import { compileRequested } from '../schemas/problems.ts';
+import { SubscriptionSchema, TopicSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { Encoding, SchemaSchema } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { PUBSUB_MODULE } from './terraform-module.ts';
 
 type Kind = Exclude<Collection, 'snapshots'>;
 /** Each argument is text, a number, a switch, a map of texts, a list, or a block with these arguments. */

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BrokerError } from '../../../core/errors.js';
-import { GCP_LIMITS } from '../config.js';
-import { compileFilter } from './filter.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { compileFilter } from './filter.ts';
 
 const attributes = new Map([
   ['lang', 'en'],

@@ -1,5 +1,5 @@
-import { invalidArgument } from '../errors.js';
-import { GCP_LIMITS } from '../config.js';
+import { invalidArgument } from '../errors.ts';
+import { GCP_LIMITS } from '../config.ts';
 
 /**
  * Subscription filters (Google's filter language, over attributes only):

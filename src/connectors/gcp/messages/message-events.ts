@@ -1,6 +1,6 @@
-import { percentDecode } from '../../../base/percent.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { StoredMessage } from '../../../core/message.js';
+import { percentDecode } from '../../../base/percent.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { StoredMessage } from '../../../core/message.ts';
 import {
   PLAIN_VIEW,
   type EventDetails,
@@ -8,13 +8,13 @@ import {
   type PropertyTexts,
   type ProtocolView,
   type ContentDetails,
-} from '../../../core/ports/observer.js';
-import type { Delivery, SettleReport } from '../../../core/queue-types.js';
-import type { HandedMessage } from '../extensions.js';
-import { GCP_PROTOCOL, MESSAGE_ID_TAG, messageFields } from './message-mapping.js';
-import type { GcpServices } from '../services.js';
-import { decodeMessageFields } from '../wire/message-fields.js';
-import type { PublishedMessage } from '../wire/publish.js';
+} from '../../../core/ports/observer.ts';
+import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import type { HandedMessage } from '../extensions.ts';
+import { GCP_PROTOCOL, MESSAGE_ID_TAG, messageFields } from './message-mapping.ts';
+import type { GcpServices } from '../services.ts';
+import { decodeMessageFields } from '../wire/message-fields.ts';
+import type { PublishedMessage } from '../wire/publish.ts';
 
 const DETAILS: ContentDetails = {
   propertyAliases: { orderingKey: 'groupId' },

@@ -1,18 +1,18 @@
-import { groupChannelOf } from '../../../core/group-names.js';
-import type { Tags } from '../../../core/message.js';
+import { groupChannelOf } from '../../../core/group-names.ts';
+import type { Tags } from '../../../core/message.ts';
 import {
   deadLetterOf,
   keptFields,
   type DeadLetterOrigin,
   type MessageFormat,
-} from '../../kit/resources/message-format.js';
-import { deliveredFields, GCP_PROTOCOL } from './message-mapping.js';
-import type { Projects } from '../names/projects.js';
-import { checkMessage } from '../publisher/publish-checks.js';
-import { orderingKeySuffix, subscriptionChannel } from '../names/resource-names.js';
-import { attributeView } from '../wire/attribute-view.js';
-import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
-import { brokerErrorOf } from '../errors.js';
+} from '../../kit/resources/message-format.ts';
+import { deliveredFields, GCP_PROTOCOL } from './message-mapping.ts';
+import type { Projects } from '../names/projects.ts';
+import { checkMessage } from '../publisher/publish-checks.ts';
+import { orderingKeySuffix, subscriptionChannel } from '../names/resource-names.ts';
+import { attributeView } from '../wire/attribute-view.ts';
+import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.ts';
+import { brokerErrorOf } from '../errors.ts';
 
 /** Begins the names of the attributes that Pub/Sub adds to a dead letter. */
 const SOURCE_PREFIX = 'CloudPubSubDeadLetterSource';

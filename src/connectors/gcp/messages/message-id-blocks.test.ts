@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { SeededIds } from '../../../base/ids.js';
-import { BrokerError } from '../../../core/errors.js';
-import { versionConflict } from '../../../core/registry/conflicts.js';
-import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.js';
-import { MessageIdBlocks } from './message-id-blocks.js';
-import { MessageIds } from './message-ids.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { SeededIds } from '../../../base/ids.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { versionConflict } from '../../../core/registry/conflicts.ts';
+import type { Change, RegistryEntry, RegistryView } from '../../../core/registry/types.ts';
+import { MessageIdBlocks } from './message-id-blocks.ts';
+import { MessageIds } from './message-ids.ts';
 
 /** A registry with one entry, whose changes are asynchronous. */
 class Store {

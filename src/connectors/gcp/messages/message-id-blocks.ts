@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { MessageIdSource } from './message-ids.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { MessageIdSource } from './message-ids.ts';
 
 /** The registry entry of the last block that any node reserved. */
 const BLOCK_KIND = 'gcp.id-block';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { SeededIds } from '../../../base/ids.js';
-import { MessageIds } from './message-ids.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { SeededIds } from '../../../base/ids.ts';
+import { MessageIds } from './message-ids.ts';
 
 it('message ids have 17 digits and rise, even when the clock stops or goes back', () => {
   const clock = new ManualClock(1_700_000_000_000);

@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
 
 export const ID_STEP = 10;
 

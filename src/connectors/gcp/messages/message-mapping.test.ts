@@ -1,7 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage, StoredMessage } from '../../../core/message.js';
+import { channelName } from '../../../core/channel-name.ts';
+import type { OutgoingMessage, StoredMessage } from '../../../core/message.ts';
 import {
   GCP_PROTOCOL,
   MESSAGE_ID_TAG,
@@ -12,10 +12,10 @@ import {
   outgoingMessages,
   PUBLISH_TIME_TAG,
   translateOrigin,
-} from './message-mapping.js';
-import { PublishRequestSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { decodeMessageFields } from '../wire/message-fields.js';
-import { decodePublishRequest } from '../wire/publish.js';
+} from './message-mapping.ts';
+import { PublishRequestSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { decodeMessageFields } from '../wire/message-fields.ts';
+import { decodePublishRequest } from '../wire/publish.ts';
 
 const channel = channelName('gcp.orders');
 const publishTime = Date.UTC(2026, 0, 31, 12, 0, 0, 250);

@@ -1,19 +1,19 @@
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { NeutralView, OutgoingMessage, StoredMessage } from '../../../core/message.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { orderingKeyOfChannel } from '../names/resource-names.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { NeutralView, OutgoingMessage, StoredMessage } from '../../../core/message.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { orderingKeyOfChannel } from '../names/resource-names.ts';
 import {
   decodeMessageFields,
   encodeMessageFields,
   encodePublishTime,
   orderingKeyOf,
   writeMessageFields,
-} from '../wire/message-fields.js';
-import type { AttributeView, PublishedMessage } from '../wire/publish.js';
-import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
-import { GCP_LIMITS } from '../config.js';
-import { isValidAttribute } from '../publisher/publish-checks.js';
+} from '../wire/message-fields.ts';
+import type { AttributeView, PublishedMessage } from '../wire/publish.ts';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { isValidAttribute } from '../publisher/publish-checks.ts';
 
 /**
  * A PubsubMessage as a broker message and back. The data is the body; everything else travels as origin bytes (an encoded

@@ -1,11 +1,11 @@
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { PackedEvents } from '../../../core/log-types.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { encodePublishTime, writeMessageFields } from '../wire/message-fields.js';
-import { encodePublishResponse, type PublishOutline, type PublishRequestView } from '../wire/publish.js';
-import { ID_STEP } from './message-ids.js';
-import { GCP_PROTOCOL, outgoingMessages } from './message-mapping.js';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { PackedEvents } from '../../../core/log-types.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { encodePublishTime, writeMessageFields } from '../wire/message-fields.ts';
+import { encodePublishResponse, type PublishOutline, type PublishRequestView } from '../wire/publish.ts';
+import { ID_STEP } from './message-ids.ts';
+import { GCP_PROTOCOL, outgoingMessages } from './message-mapping.ts';
 
 const ZERO = 0x30;
 const NINE = 0x39;

@@ -4,19 +4,19 @@ import {
   NO_BODY,
   textAttributes,
   type PortableMessage,
-} from '../../kit/portable/message.js';
-import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
-import type { PortableReader } from '../../kit/resources/route-endpoints.js';
-import { GCP_LIMITS } from '../config.js';
-import { topicChannel } from '../names/resource-names.js';
-import { checkRequest, hasPublishSteps, isValidAttribute } from '../publisher/publish-checks.js';
-import type { GcpServices } from '../services.js';
-import { attributeView } from '../wire/attribute-view.js';
-import { decodeMessageFields } from '../wire/message-fields.js';
-import type { PublishedMessage, PublishRequestView } from '../wire/publish.js';
-import { reportDroppedByTopic } from './message-events.js';
-import { deliveredFields, outgoingMessages } from './message-mapping.js';
-import { limitedQueueFinder } from '../publisher/limited-queues.js';
+} from '../../kit/portable/message.ts';
+import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.ts';
+import type { PortableReader } from '../../kit/resources/route-endpoints.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { topicChannel } from '../names/resource-names.ts';
+import { checkRequest, hasPublishSteps, isValidAttribute } from '../publisher/publish-checks.ts';
+import type { GcpServices } from '../services.ts';
+import { attributeView } from '../wire/attribute-view.ts';
+import { decodeMessageFields } from '../wire/message-fields.ts';
+import type { PublishedMessage, PublishRequestView } from '../wire/publish.ts';
+import { reportDroppedByTopic } from './message-events.ts';
+import { deliveredFields, outgoingMessages } from './message-mapping.ts';
+import { limitedQueueFinder } from '../publisher/limited-queues.ts';
 
 /** Attributes that the server adds on a topic with a schema. Those of a message that is not new describe its old topic. */
 const SCHEMA_ATTRIBUTE_PREFIX = 'googclient_schema';

@@ -1,9 +1,9 @@
-import type { Delivery, Settlement } from '../../../core/queue-types.js';
-import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
-import { deliveredFields } from './message-mapping.js';
-import type { SubscriptionInfo } from '../registry/records.js';
-import type { GcpServices } from '../services.js';
-import { requeue } from '../../../core/lease-ends.js';
+import type { Delivery, Settlement } from '../../../core/queue-types.ts';
+import type { DeliveryVerdict, HandedMessage } from '../extensions.ts';
+import { deliveredFields } from './message-mapping.ts';
+import type { SubscriptionInfo } from '../registry/records.ts';
+import type { GcpServices } from '../services.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** The initial and the maximum delay before a refused delivery is retried. */
 const REFUSED_MIN_MS = 100;

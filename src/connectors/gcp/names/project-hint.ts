@@ -1,6 +1,6 @@
-import { noteNameUse } from '../../kit/access/namespaces.js';
-import { parseResourceName, type Collection } from './resource-names.js';
-import type { GcpServices } from '../services.js';
+import { noteNameUse } from '../../kit/access/namespaces.ts';
+import { parseResourceName, type Collection } from './resource-names.ts';
+import type { GcpServices } from '../services.ts';
 
 /** While namespaces are off, watches for two projects that use one id. Declarations without a project do not count. */
 export function noteProject(

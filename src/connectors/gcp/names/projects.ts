@@ -1,9 +1,9 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { prefixOfKey } from '../../kit/access/namespaces.js';
-import { SNAPSHOT_KIND, SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.js';
-import { parseResourceName, projectPrefix, resourceName, type Collection } from './resource-names.js';
-import { SCHEMA_KIND } from '../schemas/records.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { prefixOfKey } from '../../kit/access/namespaces.ts';
+import { SNAPSHOT_KIND, SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.ts';
+import { parseResourceName, projectPrefix, resourceName, type Collection } from './resource-names.ts';
+import { SCHEMA_KIND } from '../schemas/records.ts';
 
 /** The registry kind of each collection. */
 export const KINDS: Readonly<Record<Collection, string>> = {

@@ -7,7 +7,7 @@ import {
   parseResourceName,
   subscriptionChannel,
   topicChannel,
-} from './resource-names.js';
+} from './resource-names.ts';
 
 const refused = expect.objectContaining({ kind: 'invalid-argument' }) as unknown as Error;
 const newTopic = (id: string) => () => checkNewTopicId(`projects/p/topics/${id}`, id);

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
-import { percentDecode, percentEncode } from '../../../base/percent.js';
-import { channelName, channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
-import { invalidArgument, resourceNotFound } from '../errors.js';
-import { keyPrefix, nameOfKey, prefixOfKey } from '../../kit/access/namespaces.js';
+import { percentDecode, percentEncode } from '../../../base/percent.ts';
+import { channelName, channelNameProblem, type ChannelName } from '../../../core/channel-name.ts';
+import { invalidArgument, resourceNotFound } from '../errors.ts';
+import { keyPrefix, nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
 
 /**
  * Names of Pub/Sub resources and the channels behind them. The topic with the key `t` is the log `gcp.{t}`, and the

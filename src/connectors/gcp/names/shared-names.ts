@@ -1,5 +1,5 @@
-import type { GcpConfig } from '../config.js';
-import { projectDeclarations } from '../emulator/projects.js';
+import type { GcpConfig } from '../config.ts';
+import { projectDeclarations } from '../emulator/projects.ts';
 
 const FULL_NAME = /^projects\/([^/]+)\/[^/]+\/(.*)$/;
 

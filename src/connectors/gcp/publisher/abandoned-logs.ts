@@ -1,12 +1,12 @@
-import { inSlices } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { TOPIC_KIND } from '../registry/records.js';
-import { LOG_RETENTION_MS } from '../registry/topic-rules.js';
-import { topicChannel, topicIdOfChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { TOPIC_KIND } from '../registry/records.ts';
+import { LOG_RETENTION_MS } from '../registry/topic-rules.ts';
+import { topicChannel, topicIdOfChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 
 type Services = Pick<GcpServices, 'catalog'>;
 

@@ -1,11 +1,11 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { inSlices } from '../../../base/slices.js';
-import { GCP_LIMITS } from '../config.js';
-import type { TopicInfo } from '../registry/records.js';
-import { retentionMs } from '../registry/topic-rules.js';
-import { topicChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { inSlices } from '../../../base/slices.ts';
+import { GCP_LIMITS } from '../config.ts';
+import type { TopicInfo } from '../registry/records.ts';
+import { retentionMs } from '../registry/topic-rules.ts';
+import { topicChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 
 type Services = Pick<GcpServices, 'catalog' | 'clients' | 'clock' | 'config' | 'placement' | 'snapshots'>;
 

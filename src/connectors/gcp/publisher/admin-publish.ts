@@ -1,16 +1,16 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import { BrokerError } from '../../../core/errors.js';
-import { attributeTags } from '../../kit/portable/message.js';
-import type { AdminMessage, PublishRequest, PublishResult } from '../../kit/resources/resources.js';
-import { fromPortable, orderingKeyOf, publishRequestOf } from '../messages/portable.js';
-import { requireAccess } from '../requests/access.js';
-import { GCP_LIMITS } from '../config.js';
-import { brokerErrorOf, invalidArgument } from '../errors.js';
-import { ORDERING_KEY_TAG } from '../messages/message-mapping.js';
-import type { GcpServices } from '../services.js';
-import { PublishResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { PublishRequestView } from '../wire/publish.js';
-import { publish } from './operations/publish.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { attributeTags } from '../../kit/portable/message.ts';
+import type { AdminMessage, PublishRequest, PublishResult } from '../../kit/resources/resources.ts';
+import { fromPortable, orderingKeyOf, publishRequestOf } from '../messages/portable.ts';
+import { requireAccess } from '../requests/access.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { brokerErrorOf, invalidArgument } from '../errors.ts';
+import { ORDERING_KEY_TAG } from '../messages/message-mapping.ts';
+import type { GcpServices } from '../services.ts';
+import { PublishResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { PublishRequestView } from '../wire/publish.ts';
+import { publish } from './operations/publish.ts';
 
 /** Most body bytes that are put into one Publish request. A larger message gets its own request. */
 const BATCH_BYTES_MAX = 1024 * 1024;

@@ -1,16 +1,16 @@
 import { create } from '@bufbuild/protobuf';
-import type { Change } from '../../../core/registry/types.js';
-import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.ts';
 import {
   parseResourceName,
   resourceName,
   subscriptionChannel,
   topicChannel,
-} from '../names/resource-names.js';
-import { withDefaults } from '../registry/subscription-rules.js';
-import type { GcpServices } from '../services.js';
-import { subscriptionCreation } from '../subscriber/subscription-creation.js';
-import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../names/resource-names.ts';
+import { withDefaults } from '../registry/subscription-rules.ts';
+import type { GcpServices } from '../services.ts';
+import { subscriptionCreation } from '../subscriber/subscription-creation.ts';
+import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Subscribes the routes that wait for a new topic. */
 export function topicInternalSubscriptions(services: GcpServices, topicId: string): readonly Change[] {

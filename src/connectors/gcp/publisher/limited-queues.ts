@@ -1,10 +1,10 @@
-import { hasLengthLimit } from '../../../core/queue-state.js';
-import { formatBytes } from '../../kit/portable/message.js';
-import type { ReachedQueue } from '../../kit/portable/writer.js';
-import { compileFilter } from '../messages/filter.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import type { PublishedMessage } from '../wire/publish.js';
+import { hasLengthLimit } from '../../../core/queue-state.ts';
+import { formatBytes } from '../../kit/portable/message.ts';
+import type { ReachedQueue } from '../../kit/portable/writer.ts';
+import { compileFilter } from '../messages/filter.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import type { PublishedMessage } from '../wire/publish.ts';
 
 /** Finds the queues with a length limit that a message of the topic would reach. A subscription gets a limit through an alias. */
 export function limitedQueueFinder(

@@ -1,7 +1,7 @@
-import { logRetentionMs } from '../registry/topic-rules.js';
-import { topicChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
+import { logRetentionMs } from '../registry/topic-rules.ts';
+import { topicChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 
 /**
  * Updates the retention of a topic's log to what the topic and its subscriptions need. A log

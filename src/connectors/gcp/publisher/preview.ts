@@ -1,21 +1,21 @@
-import { ByteWriter } from '../../../base/bytes.js';
-import { encodeMessage, MessageView } from '../../../core/message-codec.js';
-import type { AdminMessage, Destination, PublishRequest } from '../../kit/resources/resources.js';
-import { requireAccess } from '../requests/access.js';
-import { filterExplainer } from '../messages/filter.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import { encodeMessage, MessageView } from '../../../core/message-codec.ts';
+import type { AdminMessage, Destination, PublishRequest } from '../../kit/resources/resources.ts';
+import { requireAccess } from '../requests/access.ts';
+import { filterExplainer } from '../messages/filter.ts';
 import {
   GCP_PROTOCOL,
   messageAttributes,
   outgoingMessages,
   translateOrigin,
-} from '../messages/message-mapping.js';
-import { routeOf } from '../registry/catalog.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import type { PublishedMessage } from '../wire/publish.js';
-import { requestOf } from './admin-publish.js';
-import { checkRequest } from './publish-checks.js';
-import { brokerErrorOf } from '../errors.js';
+} from '../messages/message-mapping.ts';
+import { routeOf } from '../registry/catalog.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import type { PublishedMessage } from '../wire/publish.ts';
+import { requestOf } from './admin-publish.ts';
+import { checkRequest } from './publish-checks.ts';
+import { brokerErrorOf } from '../errors.ts';
 
 const TRANSLATORS = new Map([[GCP_PROTOCOL, translateOrigin]]);
 

@@ -1,7 +1,7 @@
-import { GCP_LIMITS } from '../config.js';
-import { invalidArgument, precondition } from '../errors.js';
-import type { TopicInfo } from '../registry/records.js';
-import type { PublishedMessage, PublishOutline, PublishRequestView } from '../wire/publish.js';
+import { GCP_LIMITS } from '../config.ts';
+import { invalidArgument, precondition } from '../errors.ts';
+import type { TopicInfo } from '../registry/records.ts';
+import type { PublishedMessage, PublishOutline, PublishRequestView } from '../wire/publish.ts';
 
 export function checkRequest(request: PublishRequestView, bytesMax: number): void {
   const { count, bytes } = request;

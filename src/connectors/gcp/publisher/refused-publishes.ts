@@ -1,19 +1,19 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import { bodyInBeginning, fieldInBeginning } from '../../../transport/grpc/message-beginning.js';
-import { UNNAMED } from '../../kit/refusals/excerpt.js';
-import { keysOf } from '../../kit/refusals/nearest-name.js';
-import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
-import { brokerErrorOf, ResourceNotFound } from '../errors.js';
-import { publishedContent } from '../messages/message-events.js';
-import type { Catalog } from '../registry/catalog.js';
-import type { Operations } from '../requests/unary.js';
-import type { GcpServices } from '../services.js';
-import type { PublishRequestView } from '../wire/publish.js';
-import { PUBLISHER_OPERATIONS } from './operations/index.js';
-import { publish } from './operations/publish.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { bodyInBeginning, fieldInBeginning } from '../../../transport/grpc/message-beginning.ts';
+import { UNNAMED } from '../../kit/refusals/excerpt.ts';
+import { keysOf } from '../../kit/refusals/nearest-name.ts';
+import type { RefusedSend } from '../../kit/refusals/refused-sends.ts';
+import { brokerErrorOf, ResourceNotFound } from '../errors.ts';
+import { publishedContent } from '../messages/message-events.ts';
+import type { Catalog } from '../registry/catalog.ts';
+import type { Operations } from '../requests/unary.ts';
+import type { GcpServices } from '../services.ts';
+import type { PublishRequestView } from '../wire/publish.ts';
+import { PUBLISHER_OPERATIONS } from './operations/index.ts';
+import { publish } from './operations/publish.ts';
 
 export const PUBLISH_PATH = '/google.pubsub.v1.Publisher/Publish';
 

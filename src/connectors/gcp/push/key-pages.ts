@@ -1,7 +1,7 @@
-import { clientOrigin } from '../../../transport/http/client-origin.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import type { Page } from '../rest/gateway.js';
-import { TOKEN_ISSUER, type TokenSigner } from './token-signer.js';
+import { clientOrigin } from '../../../transport/http/client-origin.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import type { Page } from '../rest/gateway.ts';
+import { TOKEN_ISSUER, type TokenSigner } from './token-signer.ts';
 
 const KEYS_PATH = '/oauth2/v3/certs';
 const DISCOVERY_PATH = '/.well-known/openid-configuration';

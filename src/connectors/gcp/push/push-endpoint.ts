@@ -1,7 +1,7 @@
-import { invalidArgument } from '../errors.js';
-import type { ResourceCheck } from '../extensions.js';
-import type { PushConfig, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
+import { invalidArgument } from '../errors.ts';
+import type { ResourceCheck } from '../extensions.ts';
+import type { PushConfig, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { RelaxedSettings } from '../../kit/relaxed-settings.ts';
 
 /** The attribute that selects the envelope's version. All versions get the same envelope. */
 export const VERSION_ATTRIBUTE = 'x-goog-version';

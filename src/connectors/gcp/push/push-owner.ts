@@ -1,9 +1,9 @@
-import { need } from '../../kit/access/declarations.js';
-import { hasRight, ownerAfterRepeat, ownerFor, type RunAsUser } from '../../kit/delivery/run-as-user.js';
-import { subscriptionChannel, topicChannel } from '../names/resource-names.js';
-import type { SubscriptionInfo, SubscriptionRecord } from '../registry/records.js';
-import type { GcpServices } from '../services.js';
-import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { need } from '../../kit/access/declarations.ts';
+import { hasRight, ownerAfterRepeat, ownerFor, type RunAsUser } from '../../kit/delivery/run-as-user.ts';
+import { subscriptionChannel, topicChannel } from '../names/resource-names.ts';
+import type { SubscriptionInfo, SubscriptionRecord } from '../registry/records.ts';
+import type { GcpServices } from '../services.ts';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 type PushOwner = Pick<SubscriptionRecord, 'owner' | 'ownerReadsTopic'>;
 

@@ -1,5 +1,5 @@
-import type { HandedMessage } from '../extensions.js';
-import { decodeMessageFields, type MessageFields } from '../wire/message-fields.js';
+import type { HandedMessage } from '../extensions.ts';
+import { decodeMessageFields, type MessageFields } from '../wire/message-fields.ts';
 
 /** The inputs of one push request. */
 export interface PushParts {

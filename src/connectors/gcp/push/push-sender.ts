@@ -1,29 +1,29 @@
-import type { PauseState } from '../../kit/delivery/run-as-user.js';
-import { GrowthGate } from '../transforms/growth-gate.js';
-import { TRANSFORM_LIMITS } from '../transforms/limits.js';
-import type { Log } from '../../../base/log.js';
-import type { Delivery, SettleReport } from '../../../core/queue-types.js';
-import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
-import { DeliveryLoop } from '../../kit/delivery/delivery-loop.js';
-import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.js';
-import type { OutgoingHttp, PostOutcome } from '../../../transport/outgoing/http-client.js';
+import type { PauseState } from '../../kit/delivery/run-as-user.ts';
+import { GrowthGate } from '../transforms/growth-gate.ts';
+import { TRANSFORM_LIMITS } from '../transforms/limits.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import { ConsumerSource } from '../../kit/delivery/consumer-source.ts';
+import { DeliveryLoop } from '../../kit/delivery/delivery-loop.ts';
+import { abortedOutcome, type Outcome } from '../../kit/delivery/outcome.ts';
+import type { OutgoingHttp, PostOutcome } from '../../../transport/outgoing/http-client.ts';
 import {
   endpointName,
   endpointOrigin,
   postDetails,
   postError,
-} from '../../../transport/outgoing/post-events.js';
-import type { DeliveryVerdict, HandedMessage } from '../extensions.js';
-import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.js';
-import { growthOf, hasTransforms, prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
-import type { SubscriptionInfo } from '../registry/records.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import { PUSH_LIMITS } from './limits.js';
-import { pushRequest } from './push-request.js';
-import { PushWindow } from './push-window.js';
-import type { TokenSigner } from './token-signer.js';
-import { targetOfQueue } from '../../kit/delivery/target-failures.js';
+} from '../../../transport/outgoing/post-events.ts';
+import type { DeliveryVerdict, HandedMessage } from '../extensions.ts';
+import { reportHanded, TRANSFORM_REPORTS } from '../messages/message-events.ts';
+import { growthOf, hasTransforms, prepareDelivery, refusalOf } from '../messages/prepare-delivery.ts';
+import type { SubscriptionInfo } from '../registry/records.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import { PUSH_LIMITS } from './limits.ts';
+import { pushRequest } from './push-request.ts';
+import { PushWindow } from './push-window.ts';
+import type { TokenSigner } from './token-signer.ts';
+import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
 
 /** Plain counters of all push subscriptions, read at scrape time. */
 export interface PushCounters {

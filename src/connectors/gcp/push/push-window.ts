@@ -1,4 +1,4 @@
-import { PUSH_LIMITS } from './limits.js';
+import { PUSH_LIMITS } from './limits.ts';
 
 /**
  * The limit on one subscription's concurrent requests. It starts small, grows with every success and halves with every

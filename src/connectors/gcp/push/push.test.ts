@@ -1,11 +1,11 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { encodeMessageFields } from '../wire/message-fields.js';
-import { PUSH_LIMITS } from './limits.js';
-import { checkPush, isPush } from './push-endpoint.js';
-import { pushRequest } from './push-request.js';
-import { PushWindow } from './push-window.js';
+import { SubscriptionSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { encodeMessageFields } from '../wire/message-fields.ts';
+import { PUSH_LIMITS } from './limits.ts';
+import { checkPush, isPush } from './push-endpoint.ts';
+import { pushRequest } from './push-request.ts';
+import { PushWindow } from './push-window.ts';
 
 const subscription = (more: MessageInitShape<typeof SubscriptionSchema>) => create(SubscriptionSchema, more);
 

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import type { CryptoKey, JWK } from 'jose';
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
 
 /** Registry entry of the key pair: a private JWK. */
 export const KEY_KIND = 'gcp.signing-key';

@@ -1,22 +1,22 @@
-import { inSlices } from '../../../base/slices.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { groupChannelOf } from '../../../core/group-names.js';
-import type { FanOutTarget } from '../../../core/log-types.js';
-import type { StoredMessage } from '../../../core/message.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import { sessionPlace } from '../../kit/session-groups.js';
-import { compileFilter, filterExplainer } from '../messages/filter.js';
-import { messageAttributes, messageOrderingKey } from '../messages/message-mapping.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { groupChannelOf } from '../../../core/group-names.ts';
+import type { FanOutTarget } from '../../../core/log-types.ts';
+import type { StoredMessage } from '../../../core/message.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import { sessionPlace } from '../../kit/session-groups.ts';
+import { compileFilter, filterExplainer } from '../messages/filter.ts';
+import { messageAttributes, messageOrderingKey } from '../messages/message-mapping.ts';
 import {
   orderingKeySuffix,
   missingResource,
   subscriptionChannel,
   topicChannel,
-} from '../names/resource-names.js';
-import { Projects } from '../names/projects.js';
-import { CreationTimes } from './creation-times.js';
+} from '../names/resource-names.ts';
+import { Projects } from '../names/projects.ts';
+import { CreationTimes } from './creation-times.ts';
 import {
   SUBSCRIPTION_KIND,
   subscriptionInfo,
@@ -24,12 +24,12 @@ import {
   topicInfo,
   type SubscriptionInfo,
   type TopicInfo,
-} from './records.js';
-import { retentionMs } from './topic-rules.js';
-import { TopicSubscriptions } from './topic-subscriptions.js';
-import { createGrants, ownBrokerOf } from '../../../core/access/own-authority.js';
-import type { Grants } from '../../../core/access/grants.js';
-import type { OwnBroker } from '../../../core/own-broker.js';
+} from './records.ts';
+import { retentionMs } from './topic-rules.ts';
+import { TopicSubscriptions } from './topic-subscriptions.ts';
+import { createGrants, ownBrokerOf } from '../../../core/access/own-authority.ts';
+import type { Grants } from '../../../core/access/grants.ts';
+import type { OwnBroker } from '../../../core/own-broker.ts';
 
 /** Called when a resource is found under another project's name than the one that it was created with. It may throw. */
 type ProjectCheck = (name: string, ownName: string) => void;

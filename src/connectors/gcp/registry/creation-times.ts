@@ -1,4 +1,4 @@
-import type { SubscriptionInfo } from './records.js';
+import type { SubscriptionInfo } from './records.ts';
 
 /**
  * Assigns creation times. A creation time distinguishes a resource from an earlier one of the same

@@ -1,5 +1,5 @@
 import { fromJson, toJson, type JsonValue } from '@bufbuild/protobuf';
-import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
 import {
   SnapshotSchema,
   SubscriptionSchema,
@@ -7,7 +7,7 @@ import {
   type Snapshot,
   type Subscription,
   type Topic,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Registry kinds of the connector; `Projects` makes their keys from resource ids. */
 export const TOPIC_KIND = 'gcp.topic';

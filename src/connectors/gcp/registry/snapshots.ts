@@ -1,10 +1,10 @@
-import { expiryTime } from '../../../base/expiry.js';
-import type { Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.js';
-import { forgetPolicy } from '../iam/policies.js';
-import { missingResource } from '../names/resource-names.js';
-import { Projects } from '../names/projects.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.ts';
+import { forgetPolicy } from '../iam/policies.ts';
+import { missingResource } from '../names/resource-names.ts';
+import { Projects } from '../names/projects.ts';
 import {
   SNAPSHOT_KIND,
   SNAPSHOT_PART_KIND,
@@ -12,8 +12,8 @@ import {
   type SnapshotInfo,
   type SnapshotRecord,
   type TopicInfo,
-} from './records.js';
-import { decodeRuns, encodeRuns, inParts } from './unacked.js';
+} from './records.ts';
+import { decodeRuns, encodeRuns, inParts } from './unacked.ts';
 
 /**
  * A snapshot lives this long, minus the age of its oldest unacknowledged message. The log keeps

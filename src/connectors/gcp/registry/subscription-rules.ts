@@ -1,17 +1,17 @@
 import { create } from '@bufbuild/protobuf';
 import { DurationSchema, type Duration } from '@bufbuild/protobuf/wkt';
-import type { QueueSettings } from '../../../core/queue-types.js';
-import { GCP_LIMITS } from '../config.js';
+import type { QueueSettings } from '../../../core/queue-types.ts';
+import { GCP_LIMITS } from '../config.ts';
 import {
   checkDuration,
   durationMs,
   RETENTION_SECONDS_MAX,
   RETENTION_SECONDS_MIN,
-} from '../requests/durations.js';
-import { badAckDeadline, invalidArgument } from '../errors.js';
-import { compileFilter } from '../messages/filter.js';
-import { checkLabels } from '../requests/labels.js';
-import { HASHED_KEY_SEPARATOR, KEY_SEPARATOR } from '../names/resource-names.js';
+} from '../requests/durations.ts';
+import { badAckDeadline, invalidArgument } from '../errors.ts';
+import { compileFilter } from '../messages/filter.ts';
+import { checkLabels } from '../requests/labels.ts';
+import { HASHED_KEY_SEPARATOR, KEY_SEPARATOR } from '../names/resource-names.ts';
 import {
   DeadLetterPolicySchema,
   ExpirationPolicySchema,
@@ -21,8 +21,8 @@ import {
   type DeadLetterPolicy,
   type RetryPolicy,
   type Subscription,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { retentionMs } from './topic-rules.js';
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { retentionMs } from './topic-rules.ts';
 
 const DAY_SECONDS = 24 * 3600;
 const RETENTION_SECONDS_DEFAULT = 7 * DAY_SECONDS;

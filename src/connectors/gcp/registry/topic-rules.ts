@@ -3,10 +3,10 @@ import {
   durationMs,
   RETENTION_SECONDS_MAX,
   RETENTION_SECONDS_MIN,
-} from '../requests/durations.js';
-import { invalidArgument } from '../errors.js';
-import { checkLabels } from '../requests/labels.js';
-import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../requests/durations.ts';
+import { invalidArgument } from '../errors.ts';
+import { checkLabels } from '../requests/labels.ts';
+import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** The minimum retention of a topic's log, which equals the longest life of a snapshot. */
 export const LOG_RETENTION_MS = 7 * 24 * 3600 * 1000;

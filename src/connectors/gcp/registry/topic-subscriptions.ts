@@ -1,5 +1,5 @@
-import { SortedKeys } from '../../../base/sorted-keys.js';
-import type { FanOutTarget } from '../../../core/log-types.js';
+import { SortedKeys } from '../../../base/sorted-keys.ts';
+import type { FanOutTarget } from '../../../core/log-types.ts';
 
 /** The subscriptions of one topic. Adding or removing one does not visit the others. */
 export class TopicSubscriptions {

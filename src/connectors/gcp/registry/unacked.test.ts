@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runsHave } from './unacked.js';
+import { runsHave } from './unacked.ts';
 
 it('finds a sequence in its run, also after a question beyond the last run', () => {
   const has = runsHave([2, 2, 6, 1]);

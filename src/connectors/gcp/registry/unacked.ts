@@ -1,6 +1,6 @@
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
-import { ByteWriter } from '../../../base/bytes.js';
-import { ProtobufReader } from '../../../base/protobuf/reader.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import { ProtobufReader } from '../../../base/protobuf/reader.ts';
 
 /** Characters of one part of an encoded list; a registry value holds 1 MiB. */
 const PART_CHARS = 700_000;

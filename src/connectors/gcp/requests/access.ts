@@ -1,8 +1,8 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { requireNeeds, type Right } from '../../kit/access/declarations.js';
-import { hasRight } from '../../kit/delivery/run-as-user.js';
-import type { Projects } from '../names/projects.js';
-import { needOn, PUBSUB_ACCESS, type Asked } from './declarations.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { requireNeeds, type Right } from '../../kit/access/declarations.ts';
+import { hasRight } from '../../kit/delivery/run-as-user.ts';
+import type { Projects } from '../names/projects.ts';
+import { needOn, PUBSUB_ACCESS, type Asked } from './declarations.ts';
 
 /** A client, and the `Projects` that map the names in its requests to channels. */
 interface Caller {

@@ -1,5 +1,5 @@
 import type { MessageShape } from '@bufbuild/protobuf';
-import type { ResourceKind } from '../../../core/access/resource.js';
+import type { ResourceKind } from '../../../core/access/resource.ts';
 import {
   need,
   nothing,
@@ -7,13 +7,13 @@ import {
   type Need,
   type Needs,
   type Right,
-} from '../../kit/access/declarations.js';
-import type { Projects } from '../names/projects.js';
-import type { Collection } from '../names/resource-names.js';
-import type { Publisher, Subscriber, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { IAMPolicy } from '../wire/gen/google/iam/v1/iam_policy_pb.js';
-import type { SchemaService } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import type { MessageTransformService } from '../wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
+} from '../../kit/access/declarations.ts';
+import type { Projects } from '../names/projects.ts';
+import type { Collection } from '../names/resource-names.ts';
+import type { Publisher, Subscriber, Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { IAMPolicy } from '../wire/gen/google/iam/v1/iam_policy_pb.ts';
+import type { SchemaService } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import type { MessageTransformService } from '../wire/gen/polymq/pubsub/v1/message_transforms_pb.ts';
 
 type Methods = typeof Publisher.method &
   typeof Subscriber.method &

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { DurationSchema } from '@bufbuild/protobuf/wkt';
 import { describe, expect, it } from 'vitest';
-import { checkDuration, durationMs } from './durations.js';
+import { checkDuration, durationMs } from './durations.ts';
 
 const rule = { name: 'ttl', minSeconds: 600, maxSeconds: 1000 };
 const duration = (seconds: number, nanos = 0) => create(DurationSchema, { seconds: BigInt(seconds), nanos });

@@ -1,5 +1,5 @@
 import type { Duration } from '@bufbuild/protobuf/wkt';
-import { invalidArgument } from '../errors.js';
+import { invalidArgument } from '../errors.ts';
 
 /** Bounds of message retention: 10 minutes to 31 days. */
 export const RETENTION_SECONDS_MIN = 600;

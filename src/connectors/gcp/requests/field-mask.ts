@@ -1,7 +1,7 @@
 import { clone, type DescField, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import { reflect, type ReflectMessage } from '@bufbuild/protobuf/reflect';
 import type { FieldMask } from '@bufbuild/protobuf/wkt';
-import { invalidArgument } from '../errors.js';
+import { invalidArgument } from '../errors.ts';
 
 /** What an update may change, and what it is called in errors. */
 export interface MaskRule {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { AllOperationStats } from './operation-stats.js';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { AllOperationStats } from './operation-stats.ts';
 
 describe('stats of operations', () => {
   it('count calls by status and record their durations', () => {

@@ -1,6 +1,6 @@
-import { DurationHistogram } from '../../../base/duration-histogram.js';
-import { status, type StatusCode } from '../../../transport/grpc/status-codes.js';
-import type { MetricFamily } from '../../kit/connector.js';
+import { DurationHistogram } from '../../../base/duration-histogram.ts';
+import { status, type StatusCode } from '../../../transport/grpc/status-codes.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
 
 const CODE_NAMES: readonly string[] = Object.keys(status);
 

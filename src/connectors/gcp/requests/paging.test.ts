@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { pageOf } from './paging.js';
+import { pageOf } from './paging.ts';
 
 const keys = Array.from({ length: 250 }, (_, i) => `k${String(i).padStart(3, '0')}`);
 const page = (pageSize: number, pageToken = '', all: readonly string[] = keys) =>

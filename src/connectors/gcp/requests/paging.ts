@@ -1,6 +1,6 @@
-import { readPage, type Listing } from '../../kit/resources/listing.js';
-import { GCP_LIMITS } from '../config.js';
-import { badArgument } from '../errors.js';
+import { readPage, type Listing } from '../../kit/resources/listing.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { badArgument } from '../errors.ts';
 
 /** The page of a list call. */
 export interface Page<T> {

@@ -1,7 +1,7 @@
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import type { Catalog } from '../registry/catalog.js';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.ts';
+import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import type { Catalog } from '../registry/catalog.ts';
 
 /** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionTarget(id: string): RoutingTarget {

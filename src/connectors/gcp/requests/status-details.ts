@@ -1,9 +1,9 @@
 import { create, toBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
-import type { StatusCode } from '../../../transport/grpc/status-codes.js';
-import { StatusError } from '../errors.js';
-import { ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.js';
-import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';
+import type { StatusCode } from '../../../transport/grpc/status-codes.ts';
+import { StatusError } from '../errors.ts';
+import { ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.ts';
+import { StatusSchema } from '../wire/gen/google/rpc/status_pb.ts';
 
 /** The trailer that carries a whole google.rpc.Status, its details included. */
 export const STATUS_DETAILS_TRAILER = 'grpc-status-details-bin';

@@ -1,10 +1,10 @@
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import type { ServiceHandlers, UnaryCall, UnaryHandler } from '../../../transport/grpc/service-calls.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { statusOf } from '../errors.js';
-import type { OperationStats } from './operation-stats.js';
-import type { GcpServices } from '../services.js';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { CallMetadata } from '../../../transport/grpc/handlers.ts';
+import type { ServiceHandlers, UnaryCall, UnaryHandler } from '../../../transport/grpc/service-calls.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { statusOf } from '../errors.ts';
+import type { OperationStats } from './operation-stats.ts';
+import type { GcpServices } from '../services.ts';
 
 /** The handler of one unary RPC. It returns the reply or throws. `call` reports when the client cancels. */
 type Operation<Services> = (services: Services, request: never, call: CallEvents) => unknown;

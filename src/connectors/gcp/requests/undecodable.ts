@@ -1,5 +1,5 @@
-import type { AnyMessageCodec, ServiceDefinition } from '../../../transport/grpc/service-definition.js';
-import { GrpcError, status } from '../../../transport/grpc/status-codes.js';
+import type { AnyMessageCodec, ServiceDefinition } from '../../../transport/grpc/service-definition.ts';
+import { GrpcError, status } from '../../../transport/grpc/status-codes.ts';
 
 /**
  * Answers a request that cannot be decoded, such as one with a string that is not UTF-8, with INVALID_ARGUMENT. gRPC's usual answer

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { Slice, type Steps } from '../../../base/slices.js';
-import { Conversions } from './conversions.js';
+import { Slice, type Steps } from '../../../base/slices.ts';
+import { Conversions } from './conversions.ts';
 
 it('runs one large conversion at a time, also after a failure, and lets a small one pass', async () => {
   vi.spyOn(Slice.prototype, 'isSpent').mockReturnValue(true);

@@ -1,4 +1,4 @@
-import type { Slice, Steps } from '../../../base/slices.js';
+import type { Slice, Steps } from '../../../base/slices.ts';
 
 const LARGE_BYTES = 64 * 1024;
 

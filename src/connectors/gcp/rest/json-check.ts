@@ -6,8 +6,8 @@ import {
   type JsonObject,
   type JsonValue,
 } from '@bufbuild/protobuf';
-import { isObject } from '../../../base/json.js';
-import type { FieldViolation } from './json-problem.js';
+import { isObject } from '../../../base/json.ts';
+import type { FieldViolation } from './json-problem.ts';
 
 /** Levels of a request's JSON; no request of the API has more than a few. */
 const DEPTH_MAX = 64;

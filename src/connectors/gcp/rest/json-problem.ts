@@ -1,10 +1,10 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import { anyPack } from '@bufbuild/protobuf/wkt';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { StatusError } from '../errors.js';
-import { STATUS_DETAILS_TRAILER } from '../requests/status-details.js';
-import { BadRequestSchema } from '../wire/gen/google/rpc/error_details_pb.js';
-import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { StatusError } from '../errors.ts';
+import { STATUS_DETAILS_TRAILER } from '../requests/status-details.ts';
+import { BadRequestSchema } from '../wire/gen/google/rpc/error_details_pb.ts';
+import { StatusSchema } from '../wire/gen/google/rpc/status_pb.ts';
 
 /** One thing wrong with a request's JSON; `field` is '' for the request itself. */
 export interface FieldViolation {

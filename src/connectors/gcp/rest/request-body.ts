@@ -1,11 +1,11 @@
-import { sharedError } from '../../../base/shared-error.js';
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
-import { inflate, InflateError } from '../../../transport/bodies/inflate.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import type { WholeRequest } from '../../../transport/http/whole-request.js';
-import { invalidArgument, StatusError } from '../errors.js';
-import { replyError } from './responses.js';
+import { sharedError } from '../../../base/shared-error.ts';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.ts';
+import { inflate, InflateError } from '../../../transport/bodies/inflate.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import type { WholeRequest } from '../../../transport/http/whole-request.ts';
+import { invalidArgument, StatusError } from '../errors.ts';
+import { replyError } from './responses.ts';
 
 const OVER_BUDGET = sharedError(new StatusError(status.UNAVAILABLE, OVER_BUDGET_TEXT));
 

@@ -1,7 +1,7 @@
 import { toJson, type DescMessage } from '@bufbuild/protobuf';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StatusError } from '../errors.js';
+import { StatusError } from '../errors.ts';
 import {
   ListTopicsRequestSchema,
   PublishRequestSchema,
@@ -9,10 +9,10 @@ import {
   SeekRequestSchema,
   TopicSchema,
   UpdateSubscriptionRequestSchema,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { GetIamPolicyRequestSchema } from '../wire/gen/google/iam/v1/iam_policy_pb.js';
-import { runAtOnce } from '../../../base/slices.js';
-import { readRestRequest } from './request-reader.js';
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { GetIamPolicyRequestSchema } from '../wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { runAtOnce } from '../../../base/slices.ts';
+import { readRestRequest } from './request-reader.ts';
 
 interface Parts {
   readonly field?: readonly string[];

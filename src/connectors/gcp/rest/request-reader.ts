@@ -6,12 +6,12 @@ import {
   type JsonValue,
   type Message,
 } from '@bufbuild/protobuf';
-import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
-import { isObject } from '../../../base/json.js';
-import type { Steps } from '../../../base/slices.js';
-import { invalidArgument } from '../errors.js';
-import { checkMessageJson, fieldNamed } from './json-check.js';
-import { badJson, type FieldViolation } from './json-problem.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.ts';
+import { isObject } from '../../../base/json.ts';
+import type { Steps } from '../../../base/slices.ts';
+import { invalidArgument } from '../errors.ts';
+import { checkMessageJson, fieldNamed } from './json-check.ts';
+import { badJson, type FieldViolation } from './json-problem.ts';
 
 /** What an HTTP request says, apart from its method. */
 export interface RestRequest {

@@ -6,13 +6,13 @@ import {
   type DescMessage,
   type Message,
 } from '@bufbuild/protobuf';
-import { isObject } from '../../../base/json.js';
-import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { STATUS_DETAILS_TRAILER } from '../requests/status-details.js';
-import { BadRequestSchema, ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.js';
-import { StatusSchema } from '../wire/gen/google/rpc/status_pb.js';
-import { bufferOf } from '../../../base/bytes.js';
+import { isObject } from '../../../base/json.ts';
+import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import { STATUS_DETAILS_TRAILER } from '../requests/status-details.ts';
+import { BadRequestSchema, ErrorInfoSchema } from '../wire/gen/google/rpc/error_details_pb.ts';
+import { StatusSchema } from '../wire/gen/google/rpc/status_pb.ts';
+import { bufferOf } from '../../../base/bytes.ts';
 
 /** google.rpc.Code as HTTP statuses (google/rpc/code.proto). */
 const HTTP_STATUS: Readonly<Record<StatusCode, number>> = {

@@ -1,20 +1,20 @@
 import type { Socket } from 'node:net';
-import type { Clock } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import type { BodyBudget } from '../../../base/body-budget.js';
-import { browserGuard, type BrowserSettings } from '../../../transport/browser-guard/guard.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { PlainRequests } from '../../../transport/grpc/plain-request.js';
-import type { HeadRequest } from '../../../transport/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
-import type { Http1Connection } from '../../../transport/http1/connection.js';
-import { Http1Server } from '../../../transport/http1/server.js';
-import type { CredentialCheck } from '../../kit/access/identity.js';
-import type { WholeRequest } from '../../../transport/http/whole-request.js';
-import { HOT_CODECS } from '../wire/hot-codecs.js';
-import { refuseOverBudget } from './request-body.js';
-import { RestGateway, type GatewayOptions, type Page, type RestService } from './gateway.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import type { BodyBudget } from '../../../base/body-budget.ts';
+import { browserGuard, type BrowserSettings } from '../../../transport/browser-guard/guard.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { PlainRequests } from '../../../transport/grpc/plain-request.ts';
+import type { HeadRequest } from '../../../transport/http/head-step.ts';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.ts';
+import type { Http1Connection } from '../../../transport/http1/connection.ts';
+import { Http1Server } from '../../../transport/http1/server.ts';
+import type { CredentialCheck } from '../../kit/access/identity.ts';
+import type { WholeRequest } from '../../../transport/http/whole-request.ts';
+import { HOT_CODECS } from '../wire/hot-codecs.ts';
+import { refuseOverBudget } from './request-body.ts';
+import { RestGateway, type GatewayOptions, type Page, type RestService } from './gateway.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 const NO_BYTES = Buffer.alloc(0);
 

@@ -1,4 +1,4 @@
-import type { RestRoute } from './routes.js';
+import type { RestRoute } from './routes.ts';
 
 /** The route that matches a request, and the value of its path variable. */
 export interface RouteMatch<T> {

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { describe, expect, it } from 'vitest';
-import { RouteMatcher, variableField } from './route-matcher.js';
-import { REST_ROUTES } from './routes.js';
+import { RouteMatcher, variableField } from './route-matcher.ts';
+import { REST_ROUTES } from './routes.ts';
 
 interface Node {
   readonly nested?: Readonly<Record<string, Node>>;

@@ -1,5 +1,5 @@
-import type { StepBudget } from '../../../base/step-budget.js';
-import type { AvroNode } from '../../kit/schemas/avro-node.js';
+import type { StepBudget } from '../../../base/step-budget.ts';
+import type { AvroNode } from '../../kit/schemas/avro-node.ts';
 
 /** For each primitive type, the other types that it can read. */
 const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {

@@ -1,15 +1,15 @@
-import { StepBudget } from '../../../base/step-budget.js';
-import type { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { checkAvroBinary } from '../../kit/schemas/avro-binary.js';
-import { avroDefaultProblem, checkAvroJson } from '../../kit/schemas/avro-json.js';
-import { compileAvroNodes } from '../../kit/schemas/avro-compile.js';
-import type { AvroNode } from '../../kit/schemas/avro-node.js';
-import { resolutionProblem } from './avro-resolution.js';
-import { writeAvroJson } from '../../kit/schemas/avro-to-json.js';
-import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.js';
-import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
-import { type MessageData } from '../../kit/schemas/message-data.js';
-import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
+import { StepBudget } from '../../../base/step-budget.ts';
+import type { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { checkAvroBinary } from '../../kit/schemas/avro-binary.ts';
+import { avroDefaultProblem, checkAvroJson } from '../../kit/schemas/avro-json.ts';
+import { compileAvroNodes } from '../../kit/schemas/avro-compile.ts';
+import type { AvroNode } from '../../kit/schemas/avro-node.ts';
+import { resolutionProblem } from './avro-resolution.ts';
+import { writeAvroJson } from '../../kit/schemas/avro-to-json.ts';
+import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.ts';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.ts';
+import { type MessageData } from '../../kit/schemas/message-data.ts';
+import { problemOf, SchemaError } from '../../kit/schemas/schema-error.ts';
 
 /** Compiles an Avro definition (Avro 1.11); throws `SchemaError`. */
 export function compileAvro(definition: string, origin: SchemaOrigin): CompiledSchema {

@@ -1,18 +1,18 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
-import { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { parseResourceName, projectPrefix } from '../names/resource-names.js';
-import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRecord, type CompiledSchema } from './compiled-schema.js';
-import { SCHEMA_ATTRIBUTES } from './names.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { BodyDecoder } from '../../kit/decoding/body-decoder.ts';
+import { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { parseResourceName, projectPrefix } from '../names/resource-names.ts';
+import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileRecord, type CompiledSchema } from './compiled-schema.ts';
+import { SCHEMA_ATTRIBUTES } from './names.ts';
 import {
   DEFINITION_KIND,
   definitionKey,
   SCHEMA_KIND,
   type DefinitionRecord,
   type SchemaRecord,
-} from './records.js';
-import { SchemaError } from '../../kit/schemas/schema-error.js';
+} from './records.ts';
+import { SchemaError } from '../../kit/schemas/schema-error.ts';
 
 /** A compiled definition lives as long as its entry in the registry. */
 const compiled = new WeakMap<DefinitionRecord, CompiledSchema>();

@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StepBudget, StepLimitError } from '../../../base/step-budget.js';
-import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileSchema, type DataEncoding } from './compiled-schema.js';
-import { MessageData } from '../../kit/schemas/message-data.js';
-import { SchemaError } from '../../kit/schemas/schema-error.js';
+import { StepBudget, StepLimitError } from '../../../base/step-budget.ts';
+import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileSchema, type DataEncoding } from './compiled-schema.ts';
+import { MessageData } from '../../kit/schemas/message-data.ts';
+import { SchemaError } from '../../kit/schemas/schema-error.ts';
 
 const avro = (schema: unknown) =>
   compileSchema(Schema_Type.AVRO, typeof schema === 'string' ? schema : JSON.stringify(schema));

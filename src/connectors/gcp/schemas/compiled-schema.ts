@@ -1,11 +1,11 @@
-import type { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
-import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileAvro } from './avro-schema.js';
-import type { MessageData } from '../../kit/schemas/message-data.js';
-import { SchemaError } from '../../kit/schemas/schema-error.js';
-import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.js';
-import type { DefinitionRecord } from './records.js';
+import type { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.ts';
+import { Encoding, Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileAvro } from './avro-schema.ts';
+import type { MessageData } from '../../kit/schemas/message-data.ts';
+import { SchemaError } from '../../kit/schemas/schema-error.ts';
+import { compileDescriptorSet, compileProtobuf } from './protobuf-schema.ts';
+import type { DefinitionRecord } from './records.ts';
 
 /** How message data is encoded. */
 export type DataEncoding = 'JSON' | 'BINARY';

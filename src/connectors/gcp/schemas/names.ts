@@ -1,5 +1,5 @@
-import type { Projects } from '../names/projects.js';
-import { parseResourceName, type ResourceName } from '../names/resource-names.js';
+import type { Projects } from '../names/projects.ts';
+import { parseResourceName, type ResourceName } from '../names/resource-names.ts';
 
 /** What a topic's schema settings say when the schema is gone. */
 export const DELETED_SCHEMA = '_deleted-schema_';

@@ -1,14 +1,14 @@
-import { StepLimitError } from '../../../base/step-budget.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { invalidArgument } from '../errors.js';
-import { PUBSUB_POINTS } from '../strict/strict-points.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { statusWithInfo } from '../requests/status-details.js';
-import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRecord, type CompiledSchema, type DataEncoding, type DataMatch } from './compiled-schema.js';
-import type { MessageData } from '../../kit/schemas/message-data.js';
-import type { DefinitionRecord } from './records.js';
-import { SchemaError } from '../../kit/schemas/schema-error.js';
+import { StepLimitError } from '../../../base/step-budget.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { invalidArgument } from '../errors.ts';
+import { PUBSUB_POINTS } from '../strict/strict-points.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { statusWithInfo } from '../requests/status-details.ts';
+import type { Schema } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileRecord, type CompiledSchema, type DataEncoding, type DataMatch } from './compiled-schema.ts';
+import type { MessageData } from '../../kit/schemas/message-data.ts';
+import type { DefinitionRecord } from './records.ts';
+import { SchemaError } from '../../kit/schemas/schema-error.ts';
 
 /** What is stored of a schema in a request. */
 export function definitionOf({ definition, configuration }: Schema): DefinitionRecord {

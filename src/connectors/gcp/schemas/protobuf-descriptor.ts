@@ -10,7 +10,7 @@ import {
   type FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 import type { Enum, Field, NamespaceBase, Type } from 'protobufjs';
-import { protobufjs } from '../../kit/on-demand.js';
+import { protobufjs } from '../../kit/on-demand.ts';
 
 /** The file-level declarations of a definition. */
 export interface FileFacts {

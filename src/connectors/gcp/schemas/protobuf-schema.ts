@@ -21,17 +21,17 @@ import {
   FileDescriptorSetSchema,
   type DescriptorProto,
 } from '@bufbuild/protobuf/wkt';
-import type { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { protobufjs } from '../../kit/on-demand.js';
-import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.js';
-import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
-import type { MessageData } from '../../kit/schemas/message-data.js';
-import { checkProtobufBinary, isRequired } from '../../kit/schemas/protobuf-binary.js';
-import { chargeProtobufJson } from '../../kit/schemas/protobuf-json-cost.js';
-import { fileDescriptor } from './protobuf-descriptor.js';
-import { writeProtobufJson } from '../../kit/schemas/protobuf-to-json.js';
-import type { CompiledRecord } from './records.js';
-import { problemOf, SchemaError } from '../../kit/schemas/schema-error.js';
+import type { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { protobufjs } from '../../kit/on-demand.ts';
+import type { CompiledSchema, DataEncoding, DataMatch, SchemaOrigin } from './compiled-schema.ts';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.ts';
+import type { MessageData } from '../../kit/schemas/message-data.ts';
+import { checkProtobufBinary, isRequired } from '../../kit/schemas/protobuf-binary.ts';
+import { chargeProtobufJson } from '../../kit/schemas/protobuf-json-cost.ts';
+import { fileDescriptor } from './protobuf-descriptor.ts';
+import { writeProtobufJson } from '../../kit/schemas/protobuf-to-json.ts';
+import type { CompiledRecord } from './records.ts';
+import { problemOf, SchemaError } from '../../kit/schemas/schema-error.ts';
 import { protoCamelCase } from '@bufbuild/protobuf/reflect';
 
 /** Definitions that every definition may import. */

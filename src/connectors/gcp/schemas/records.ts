@@ -1,4 +1,4 @@
-import type { RegistryEntry } from '../../../core/registry/types.js';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
 
 /** Registry kinds: a schema by its id, a definition by `{id}@{revision id}`. */
 export const SCHEMA_KIND = 'gcp.schema';

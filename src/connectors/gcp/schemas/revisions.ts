@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
-import { BrokerError } from '../../../core/errors.js';
-import type { Change } from '../../../core/registry/types.js';
-import type { GcpServices } from '../services.js';
-import { SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { SCHEMA_LIMITS } from '../../kit/schemas/limits.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import type { GcpServices } from '../services.ts';
+import { SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { SCHEMA_LIMITS } from '../../kit/schemas/limits.ts';
 import {
   DEFINITION_KIND,
   definitionKey,
@@ -12,8 +12,8 @@ import {
   type RevisionRecord,
   type SchemaInfo,
   type SchemaRecord,
-} from './records.js';
-import type { SchemaStore } from './schema-store.js';
+} from './records.ts';
+import type { SchemaStore } from './schema-store.ts';
 
 const REVISION_ID_BYTES = 4;
 

@@ -1,9 +1,9 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
-import { resourceNotFound } from '../errors.js';
-import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRecord, type CompiledSchema } from './compiled-schema.js';
-import type { SchemaName } from './names.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { resourceNotFound } from '../errors.ts';
+import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileRecord, type CompiledSchema } from './compiled-schema.ts';
+import type { SchemaName } from './names.ts';
 import {
   DEFINITION_KIND,
   definitionKey,
@@ -12,7 +12,7 @@ import {
   type DefinitionRecord,
   type RevisionRecord,
   type SchemaInfo,
-} from './records.js';
+} from './records.ts';
 
 /** The maximum number of cached compiled definitions. The least recently used one is evicted. */
 const COMPILED_MAX = 256;

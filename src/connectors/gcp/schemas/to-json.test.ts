@@ -1,10 +1,10 @@
 import avsc from 'avsc';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import { parseExactJson } from '../../../base/exact-json.js';
-import { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileSchema } from './compiled-schema.js';
+import { parseExactJson } from '../../../base/exact-json.ts';
+import { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { Schema_Type } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileSchema } from './compiled-schema.ts';
 
 function decode(type: Schema_Type, definition: string, data: Uint8Array) {
   const schema = compileSchema(type, definition, 'store');

@@ -1,19 +1,19 @@
-import { Slice } from '../../../base/slices.js';
-import type { StepBudget } from '../../../base/step-budget.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { invalidArgument } from '../errors.js';
-import type { PublishStep, ResourceCheck } from '../extensions.js';
-import type { SchemaSettings, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { attributeView } from '../wire/attribute-view.js';
-import type { AttributeView, PublishedMessage } from '../wire/publish.js';
-import { dataEncoding, type CompiledSchema, type DataEncoding } from './compiled-schema.js';
-import { checkMatchStrictly, invalidData, matchData, matchesWhole } from './problems.js';
-import { MessageData, validationBudget } from '../../kit/schemas/message-data.js';
-import type { Projects } from '../names/projects.js';
-import { DELETED_SCHEMA, parseSchemaName, SCHEMA_ATTRIBUTES } from './names.js';
-import type { RevisionRecord, SchemaInfo } from './records.js';
-import type { SchemaStore } from './schema-store.js';
+import { Slice } from '../../../base/slices.ts';
+import type { StepBudget } from '../../../base/step-budget.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { invalidArgument } from '../errors.ts';
+import type { PublishStep, ResourceCheck } from '../extensions.ts';
+import type { SchemaSettings, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { attributeView } from '../wire/attribute-view.ts';
+import type { AttributeView, PublishedMessage } from '../wire/publish.ts';
+import { dataEncoding, type CompiledSchema, type DataEncoding } from './compiled-schema.ts';
+import { checkMatchStrictly, invalidData, matchData, matchesWhole } from './problems.ts';
+import { MessageData, validationBudget } from '../../kit/schemas/message-data.ts';
+import type { Projects } from '../names/projects.ts';
+import { DELETED_SCHEMA, parseSchemaName, SCHEMA_ATTRIBUTES } from './names.ts';
+import type { RevisionRecord, SchemaInfo } from './records.ts';
+import type { SchemaStore } from './schema-store.ts';
 
 /** Checks a topic's schema settings before the topic is stored. */
 export function checkTopicSchema(schemas: SchemaStore, projects: Projects): ResourceCheck<Topic> {

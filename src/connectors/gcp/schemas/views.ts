@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { resourceName } from '../names/resource-names.js';
-import { Schema_Type, SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.js';
-import type { DefinitionRecord, RevisionRecord, SchemaInfo } from './records.js';
+import { resourceName } from '../names/resource-names.ts';
+import { Schema_Type, SchemaSchema, type Schema } from '../wire/gen/google/pubsub/v1/schema_pb.ts';
+import type { DefinitionRecord, RevisionRecord, SchemaInfo } from './records.ts';
 
 /** A revision as the API shows it, under the project that was asked for; without a definition it is the basic view. */
 export function schemaView(parts: {

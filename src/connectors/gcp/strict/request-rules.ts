@@ -1,11 +1,11 @@
 /** What Google refuses of a request. */
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { precondition } from '../errors.js';
-import type { PublishRequestView } from '../wire/publish.js';
-import type { AckIdList } from '../wire/acknowledge.js';
-import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { Policy } from '../wire/gen/google/iam/v1/policy_pb.js';
-import { PUBSUB_POINTS as POINTS } from './strict-points.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { precondition } from '../errors.ts';
+import type { PublishRequestView } from '../wire/publish.ts';
+import type { AckIdList } from '../wire/acknowledge.ts';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { Policy } from '../wire/gen/google/iam/v1/policy_pb.ts';
+import { PUBSUB_POINTS as POINTS } from './strict-points.ts';
 
 const PUBLISH_BYTES_MAX = 10_000_000;
 const REST_PUBLISH_BYTES_MAX = 10 * 1024 * 1024;

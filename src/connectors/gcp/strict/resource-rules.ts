@@ -1,12 +1,12 @@
 /** What Google refuses of a resource. Only what a request changes is checked, so that stored resources stay usable. */
-import { BrokerError } from '../../../core/errors.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { VERSION_ATTRIBUTE } from '../push/push-endpoint.js';
-import { SNAPSHOT_KIND } from '../registry/records.js';
-import type { GcpServices } from '../services.js';
-import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { hasReservedPrefix } from './request-rules.js';
-import { PUBSUB_POINTS as POINTS } from './strict-points.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { VERSION_ATTRIBUTE } from '../push/push-endpoint.ts';
+import { SNAPSHOT_KIND } from '../registry/records.ts';
+import type { GcpServices } from '../services.ts';
+import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { hasReservedPrefix } from './request-rules.ts';
+import { PUBSUB_POINTS as POINTS } from './strict-points.ts';
 
 const COUNTS_MAX = { topics: 10_000, subscriptions: 10_000, snapshots: 5_000 } as const;
 const KMS_KEY = /^projects\/[^/]+\/locations\/[^/]+\/keyRings\/[^/]+\/cryptoKeys\/[^/]+$/;

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 const QUOTAS = '[Quotas](https://cloud.google.com/pubsub/quotas#resource_limits)';
 const PROTOS = 'https://github.com/googleapis/googleapis/blob/master/google';

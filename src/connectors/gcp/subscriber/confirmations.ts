@@ -1,7 +1,7 @@
 import { create, toBinary } from '@bufbuild/protobuf';
-import { ackIdText, type AckIdList } from '../wire/acknowledge.js';
-import { StreamingPullResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import type { SettleOutcome } from './settle.js';
+import { ackIdText, type AckIdList } from '../wire/acknowledge.ts';
+import { StreamingPullResponseSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import type { SettleOutcome } from './settle.ts';
 
 /** Encodes the `acknowledge_confirmation` field of a StreamingPullResponse. */
 export function acknowledgeConfirmation(ackIds: AckIdList, outcome: SettleOutcome): Uint8Array {

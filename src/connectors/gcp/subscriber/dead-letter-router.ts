@@ -1,8 +1,8 @@
-import type { DeadLetterRouter } from '../../../core/dead-letter-types.js';
-import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.js';
-import { parseResourceName, topicChannel } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
+import type { DeadLetterRouter } from '../../../core/dead-letter-types.ts';
+import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.ts';
+import { parseResourceName, topicChannel } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.ts';
 
 /**
  * Routes a message that reached its delivery limit to the log of the dead-letter topic. It becomes

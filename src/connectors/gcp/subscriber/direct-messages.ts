@@ -1,13 +1,13 @@
-import type { MessageRef } from '../../../core/browse-types.js';
-import { groupChannelOf } from '../../../core/group-names.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { precondition } from '../errors.js';
-import { compileFilter } from '../messages/filter.js';
-import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.js';
-import type { SubscriptionInfo } from '../registry/records.js';
-import { orderingKeySuffix, subscriptionChannel, topicChannel } from '../names/resource-names.js';
-import { decodeMessageFields } from '../wire/message-fields.js';
-import type { ReplayGrant } from '../../../core/access/grants.js';
+import type { MessageRef } from '../../../core/browse-types.ts';
+import { groupChannelOf } from '../../../core/group-names.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { precondition } from '../errors.ts';
+import { compileFilter } from '../messages/filter.ts';
+import { deliveredFields, GCP_PROTOCOL } from '../messages/message-mapping.ts';
+import type { SubscriptionInfo } from '../registry/records.ts';
+import { orderingKeySuffix, subscriptionChannel, topicChannel } from '../names/resource-names.ts';
+import { decodeMessageFields } from '../wire/message-fields.ts';
+import type { ReplayGrant } from '../../../core/access/grants.ts';
 
 /*
  * A direct message has entered a subscription without its topic: it was redriven, or another protocol sent it to the subscription's

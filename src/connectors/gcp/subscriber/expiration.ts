@@ -1,15 +1,15 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { GCP_LIMITS } from '../config.js';
-import { durationMs } from '../requests/durations.js';
-import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.js';
-import { exportsOf, isPush } from '../registry/subscription-rules.js';
-import type { GcpServices } from '../services.js';
-import { subscriptionTarget } from '../requests/routing.js';
-import { removalOf } from './subscription-changes.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { lastUsedAt } from '../../../core/queue-state.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import type { PartitionStore, RecordChange } from '../../../core/ports/partition-state.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { durationMs } from '../requests/durations.ts';
+import { ACTIVITY_KIND, type SubscriptionInfo } from '../registry/records.ts';
+import { exportsOf, isPush } from '../registry/subscription-rules.ts';
+import type { GcpServices } from '../services.ts';
+import { subscriptionTarget } from '../requests/routing.ts';
+import { removalOf } from './subscription-changes.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import { lastUsedAt } from '../../../core/queue-state.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import type { PartitionStore, RecordChange } from '../../../core/ports/partition-state.ts';
 
 /**
  * The last use of a subscription is stored at most this often, so a restart can forget this much.

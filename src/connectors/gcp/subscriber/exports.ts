@@ -1,11 +1,11 @@
 // Subscriptions that export to another Google product. Polymq stores their settings and keeps their messages.
-import type { RelaxedSettings } from '../../kit/relaxed-settings.js';
-import { invalidArgument } from '../errors.js';
-import type { ResourceCheck } from '../extensions.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import { exportsOf, type Export } from '../registry/subscription-rules.js';
-import type { GcpServices } from '../services.js';
-import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { RelaxedSettings } from '../../kit/relaxed-settings.ts';
+import { invalidArgument } from '../errors.ts';
+import type { ResourceCheck } from '../extensions.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import { exportsOf, type Export } from '../registry/subscription-rules.ts';
+import type { GcpServices } from '../services.ts';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 const SETTING = 'CONNECTORS_PUB_SUB_ACCEPT_EXPORTS';
 

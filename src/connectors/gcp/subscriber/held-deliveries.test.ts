@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import { HeldDeliveries, type CreditHolder } from './held-deliveries.js';
+import { channelName } from '../../../core/channel-name.ts';
+import { HeldDeliveries, type CreditHolder } from './held-deliveries.ts';
 
 const base = channelName('gcp.sub.s');
 const keyed = channelName('gcp.sub.s.k.a');

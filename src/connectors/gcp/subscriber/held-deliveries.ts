@@ -1,6 +1,6 @@
-import { NumberMap } from '../../../base/number-map.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LeaseToken } from '../../../core/queue-types.js';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LeaseToken } from '../../../core/queue-types.ts';
 
 /** A stream that regains credit when one of its deliveries is settled or expires. */
 export interface CreditHolder {

@@ -1,14 +1,14 @@
-import { TRANSFORM_LIMITS } from '../transforms/limits.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { GCP_LIMITS } from '../config.js';
-import type { HandedMessage } from '../extensions.js';
-import { growthOf, prepareDelivery, refusalOf } from '../messages/prepare-delivery.js';
-import { deliveredFields } from '../messages/message-mapping.js';
-import type { GcpServices } from '../services.js';
-import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.js';
-import { settle } from './settle.js';
-import type { LiveSubscription } from './subscriptions.js';
-import { TRANSFORM_REPORTS } from '../messages/message-events.js';
+import { TRANSFORM_LIMITS } from '../transforms/limits.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { GCP_LIMITS } from '../config.ts';
+import type { HandedMessage } from '../extensions.ts';
+import { growthOf, prepareDelivery, refusalOf } from '../messages/prepare-delivery.ts';
+import { deliveredFields } from '../messages/message-mapping.ts';
+import type { GcpServices } from '../services.ts';
+import { encodeReceivedMessages, receivedLength, type ReceivedParts } from '../wire/received-messages.ts';
+import { settle } from './settle.ts';
+import type { LiveSubscription } from './subscriptions.ts';
+import { TRANSFORM_REPORTS } from '../messages/message-events.ts';
 
 /** Deliveries, and their transformed messages at the same indexes. */
 export interface Transformed {

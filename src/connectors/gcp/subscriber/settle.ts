@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { GCP_LIMITS } from '../config.js';
-import { badAckDeadline, badAckId, invalidArgument, StatusError } from '../errors.js';
-import type { GcpServices } from '../services.js';
-import { usesGooglesAckStatus } from '../strict/request-rules.js';
-import { statusWithInfo } from '../requests/status-details.js';
-import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.js';
-import { readAckId } from '../wire/ack-id.js';
-import type { LiveSubscription } from './subscriptions.js';
-import { requeue } from '../../../core/lease-ends.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LeaseToken, Settlement, SettleRequest, SettleResult } from '../../../core/queue-types.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { GCP_LIMITS } from '../config.ts';
+import { badAckDeadline, badAckId, invalidArgument, StatusError } from '../errors.ts';
+import type { GcpServices } from '../services.ts';
+import { usesGooglesAckStatus } from '../strict/request-rules.ts';
+import { statusWithInfo } from '../requests/status-details.ts';
+import { ackIdCount, ackIdText, type AckIdList } from '../wire/acknowledge.ts';
+import { readAckId } from '../wire/ack-id.ts';
+import type { LiveSubscription } from './subscriptions.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /**
  * The outcome of each ack id, by its index in the request. The lists are empty without exactly-once

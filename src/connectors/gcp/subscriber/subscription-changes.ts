@@ -1,22 +1,22 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { Change } from '../../../core/registry/types.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { runChecks } from '../extensions.js';
-import { forgetPolicy } from '../iam/policies.js';
-import { keepLog } from '../publisher/log-retention.js';
-import { pushOwnerOf } from '../push/push-owner.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { runChecks } from '../extensions.ts';
+import { forgetPolicy } from '../iam/policies.ts';
+import { keepLog } from '../publisher/log-retention.ts';
+import { pushOwnerOf } from '../push/push-owner.ts';
 import {
   ACTIVITY_KIND,
   SUBSCRIPTION_KIND,
   type SubscriptionInfo,
   withResource,
-} from '../registry/records.js';
-import { checkSubscription, queueSettings, withDefaults } from '../registry/subscription-rules.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import { redirection } from '../requests/declarations.js';
-import type { GcpServices } from '../services.js';
-import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { requireAcceptedExport } from './exports.js';
+} from '../registry/records.ts';
+import { checkSubscription, queueSettings, withDefaults } from '../registry/subscription-rules.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import { redirection } from '../requests/declarations.ts';
+import type { GcpServices } from '../services.ts';
+import { type Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { requireAcceptedExport } from './exports.ts';
 
 /** The changes that remove a subscription with its queue, activity record and policy. */
 export function removalOf(broker: Broker, { id, version }: SubscriptionInfo): readonly Change[] {

@@ -1,10 +1,10 @@
-import type { Change } from '../../../core/registry/types.js';
-import { subscriptionChannel, topicChannel } from '../names/resource-names.js';
-import { pushOwnerOf } from '../push/push-owner.js';
-import { SUBSCRIPTION_KIND, subscriptionRecord } from '../registry/records.js';
-import { queueSettings } from '../registry/subscription-rules.js';
-import type { GcpServices } from '../services.js';
-import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { subscriptionChannel, topicChannel } from '../names/resource-names.ts';
+import { pushOwnerOf } from '../push/push-owner.ts';
+import { SUBSCRIPTION_KIND, subscriptionRecord } from '../registry/records.ts';
+import { queueSettings } from '../registry/subscription-rules.ts';
+import type { GcpServices } from '../services.ts';
+import type { Subscription } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** The changes that create a subscription and its queue. */
 export function subscriptionCreation(

@@ -1,7 +1,7 @@
-import type { SubscriptionInfo } from '../registry/records.js';
-import { resourceName } from '../names/resource-names.js';
-import type { GcpServices } from '../services.js';
-import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { SubscriptionInfo } from '../registry/records.ts';
+import { resourceName } from '../names/resource-names.ts';
+import type { GcpServices } from '../services.ts';
+import type { Subscription, Topic } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** A subscription as it is shown under a project. */
 export function shownSubscription(

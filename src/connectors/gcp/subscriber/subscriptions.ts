@@ -1,20 +1,20 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import type { Delivery, LeaseToken } from '../../../core/queue-types.js';
-import { afterJump, type Clock } from '../../../base/clock.js';
-import { Scheduler, Timeouts } from '../../../base/scheduler.js';
-import type { BrokerError } from '../../../core/errors.js';
-import { GCP_LIMITS, type GcpConfig } from '../config.js';
-import { detachedError, notPullable, resourceNotFound } from '../errors.js';
-import type { Catalog } from '../registry/catalog.js';
-import type { SubscriptionInfo } from '../registry/records.js';
-import { isPush } from '../registry/subscription-rules.js';
-import { subscriptionChannel } from '../names/resource-names.js';
-import { ackIdSeed } from '../wire/ack-id.js';
-import { encodeSubscriptionProperties } from '../wire/received-messages.js';
-import { HeldDeliveries, type CreditHolder } from './held-deliveries.js';
-import { LinkedMap } from '../../../base/linked-map.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import type { Delivery, LeaseToken } from '../../../core/queue-types.ts';
+import { afterJump, type Clock } from '../../../base/clock.ts';
+import { Scheduler, Timeouts } from '../../../base/scheduler.ts';
+import type { BrokerError } from '../../../core/errors.ts';
+import { GCP_LIMITS, type GcpConfig } from '../config.ts';
+import { detachedError, notPullable, resourceNotFound } from '../errors.ts';
+import type { Catalog } from '../registry/catalog.ts';
+import type { SubscriptionInfo } from '../registry/records.ts';
+import { isPush } from '../registry/subscription-rules.ts';
+import { subscriptionChannel } from '../names/resource-names.ts';
+import { ackIdSeed } from '../wire/ack-id.ts';
+import { encodeSubscriptionProperties } from '../wire/received-messages.ts';
+import { HeldDeliveries, type CreditHolder } from './held-deliveries.ts';
+import { LinkedMap } from '../../../base/linked-map.ts';
 
 /** A stream of a subscription, as the subscription sees it. */
 export interface SubscriptionStream {

@@ -1,12 +1,12 @@
 import { promisify } from 'node:util';
 import { deflate, inflate } from 'node:zlib';
-import { invalidArgument } from '../errors.js';
+import { invalidArgument } from '../errors.ts';
 import {
   Compression_CompressionAlgorithm as Algorithm,
   Compression_CompressionMode as Mode,
   type Compression,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { TRANSFORM_LIMITS } from './limits.js';
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { TRANSFORM_LIMITS } from './limits.ts';
 
 /** Throws `invalid-argument` unless the transform can be run. */
 export function requireCompression({ compressionAlgorithm, compressionMode }: Compression): void {

@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { GCP_LIMITS } from '../config.js';
-import type { Compression, MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { applyCompression } from './compression.js';
-import type { Sandbox } from './sandbox.js';
-import { udfOf } from './transform-check.js';
+import { GCP_LIMITS } from '../config.ts';
+import type { Compression, MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { applyCompression } from './compression.ts';
+import type { Sandbox } from './sandbox.ts';
+import { udfOf } from './transform-check.ts';
 
 /** A message as functions see it. */
 export interface TransformedParts {

@@ -1,6 +1,6 @@
-import { TRANSFORM_LIMITS } from './limits.js';
-import { GUEST_SOURCE } from './sandbox-guest.js';
-import { INTL_GUEST_SOURCE, INTL_HOST_SOURCE } from './sandbox-intl.js';
+import { TRANSFORM_LIMITS } from './limits.ts';
+import { GUEST_SOURCE } from './sandbox-guest.ts';
+import { INTL_GUEST_SOURCE, INTL_HOST_SOURCE } from './sandbox-intl.ts';
 
 /** One function to run. Its name and code identify its cached context. */
 export interface SandboxFunction {

@@ -1,15 +1,15 @@
 import { Worker } from 'node:worker_threads';
-import { realTime, SystemClock, type Clock, type Timer } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
-import { quickJsPaths } from '../../kit/on-demand.js';
-import { TRANSFORM_LIMITS } from './limits.js';
+import { realTime, SystemClock, type Clock, type Timer } from '../../../base/clock.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { quickJsPaths } from '../../kit/on-demand.ts';
+import { TRANSFORM_LIMITS } from './limits.ts';
 import {
   SANDBOX_SOURCE,
   type SandboxRequest,
   type SandboxResult,
   type ThreadMessage,
-} from './sandbox-thread.js';
-import { transformsOff } from './transforms-off.js';
+} from './sandbox-thread.ts';
+import { transformsOff } from './transforms-off.ts';
 
 const MIB = 1024 * 1024;
 

@@ -1,5 +1,5 @@
-import type { GcpServices } from '../services.js';
-import type { Sandbox } from './sandbox.js';
+import type { GcpServices } from '../services.ts';
+import type { Sandbox } from './sandbox.ts';
 
 /** The context of the operations on message transforms. */
 export interface TransformServices extends GcpServices {

@@ -1,15 +1,15 @@
 import { equals } from '@bufbuild/protobuf';
-import { invalidArgument } from '../errors.js';
-import type { ResourceCheck } from '../extensions.js';
+import { invalidArgument } from '../errors.ts';
+import type { ResourceCheck } from '../extensions.ts';
 import {
   MessageTransformSchema,
   type JavaScriptUDF,
   type MessageTransform,
-} from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { requireCompression } from './compression.js';
-import { TRANSFORM_LIMITS } from './limits.js';
-import type { Sandbox } from './sandbox.js';
-import { transformsOff } from './transforms-off.js';
+} from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { requireCompression } from './compression.ts';
+import { TRANSFORM_LIMITS } from './limits.ts';
+import type { Sandbox } from './sandbox.ts';
+import { transformsOff } from './transforms-off.ts';
 
 const IDENTIFIER = /^[A-Za-z_$][\w$]*$/;
 /** Reports `import(…)` and `import.meta` early. The interpreter has no modules, so any other spelling fails when it runs. */

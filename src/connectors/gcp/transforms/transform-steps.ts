@@ -1,12 +1,12 @@
-import { invalidArgument } from '../errors.js';
-import type { DeliveryStep, PublishStep } from '../extensions.js';
-import { attributeView } from '../wire/attribute-view.js';
-import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.js';
-import type { AttributeView, PublishedMessage } from '../wire/publish.js';
-import type { MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { transformSteps, type TransformedParts } from './message-transformer.js';
-import type { Sandbox } from './sandbox.js';
-import { transformsOff } from './transforms-off.js';
+import { invalidArgument } from '../errors.ts';
+import type { DeliveryStep, PublishStep } from '../extensions.ts';
+import { attributeView } from '../wire/attribute-view.ts';
+import { decodeMessageFields, encodeMessageFields } from '../wire/message-fields.ts';
+import type { AttributeView, PublishedMessage } from '../wire/publish.ts';
+import type { MessageTransform } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { transformSteps, type TransformedParts } from './message-transformer.ts';
+import type { Sandbox } from './sandbox.ts';
+import { transformsOff } from './transforms-off.ts';
 
 /**
  * Transforms the messages of a Publish. One failure refuses the whole request. A filtered message

@@ -1,6 +1,6 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { GcpConfig } from '../config.js';
-import type { SubscriptionInfo } from '../registry/records.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { GcpConfig } from '../config.ts';
+import type { SubscriptionInfo } from '../registry/records.ts';
 
 /** The error for anything that needs a transform while transforms are turned off. `what` says what failed. */
 export function transformsOff(what: string): BrokerError {

@@ -1,12 +1,12 @@
 import { runInNewContext } from 'node:vm';
 import { create } from '@bufbuild/protobuf';
 import { afterAll, describe, expect, it } from 'vitest';
-import { ManualClock, SystemClock } from '../../../base/clock.js';
-import { MessageTransformSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { TRANSFORM_LIMITS } from './limits.js';
-import { transformSteps, type TransformOutcome } from './message-transformer.js';
-import { Sandbox } from './sandbox.js';
-import { requireTransforms } from './transform-check.js';
+import { ManualClock, SystemClock } from '../../../base/clock.ts';
+import { MessageTransformSchema } from '../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { TRANSFORM_LIMITS } from './limits.ts';
+import { transformSteps, type TransformOutcome } from './message-transformer.ts';
+import { Sandbox } from './sandbox.ts';
+import { requireTransforms } from './transform-check.ts';
 
 const OPTIONS = { enabled: true, dataBytesMax: 10 * 1024 * 1024 };
 const sandbox = new Sandbox(new SystemClock(), OPTIONS);

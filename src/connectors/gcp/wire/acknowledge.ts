@@ -1,5 +1,5 @@
-import { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
 
 /** Codecs of google.pubsub.v1.AcknowledgeRequest, ModifyAckDeadlineRequest and PullRequest. */
 

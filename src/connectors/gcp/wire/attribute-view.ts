@@ -1,6 +1,6 @@
-import { tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.js';
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import type { AttributeView } from './publish.js';
+import { tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.ts';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import type { AttributeView } from './publish.ts';
 
 const ATTRIBUTES = tagOf(2, WIRE_LENGTH);
 

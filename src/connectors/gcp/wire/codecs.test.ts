@@ -2,9 +2,9 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MalformedMessage } from '../../../base/protobuf/reader.js';
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import { ackId, ackIdLength, ackIdSeed, readAckId } from './ack-id.js';
+import { MalformedMessage } from '../../../base/protobuf/reader.ts';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import { ackId, ackIdLength, ackIdSeed, readAckId } from './ack-id.ts';
 import {
   ackIdCount,
   ackIdText,
@@ -12,7 +12,7 @@ import {
   decodeModifyAckDeadlineRequest,
   decodePullRequest,
   type AckIdList,
-} from './acknowledge.js';
+} from './acknowledge.ts';
 import {
   AcknowledgeRequestSchema,
   ModifyAckDeadlineRequestSchema,
@@ -23,17 +23,17 @@ import {
   PullResponseSchema,
   StreamingPullRequestSchema,
   StreamingPullResponseSchema,
-} from './gen/google/pubsub/v1/pubsub_pb.js';
+} from './gen/google/pubsub/v1/pubsub_pb.ts';
 import {
   decodeMessageFields,
   encodeMessageFields,
   encodePublishTime,
   orderingKeyOf,
   writeMessageFields,
-} from './message-fields.js';
-import { decodePublishRequest, encodePublishResponse } from './publish.js';
-import { encodeReceivedMessages, encodeSubscriptionProperties, receivedLength } from './received-messages.js';
-import { decodeStreamingPullRequest } from './streaming-pull.js';
+} from './message-fields.ts';
+import { decodePublishRequest, encodePublishResponse } from './publish.ts';
+import { encodeReceivedMessages, encodeSubscriptionProperties, receivedLength } from './received-messages.ts';
+import { decodeStreamingPullRequest } from './streaming-pull.ts';
 
 // The generated codec is the oracle for the hand-made ones.
 

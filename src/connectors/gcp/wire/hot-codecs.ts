@@ -5,10 +5,10 @@ import {
   decodePullRequest,
   type AckIdList,
   type PullRequestView,
-} from './acknowledge.js';
-import { PullRequestSchema } from './gen/google/pubsub/v1/pubsub_pb.js';
-import { decodePublishRequest } from './publish.js';
-import { decodeStreamingPullRequest } from './streaming-pull.js';
+} from './acknowledge.ts';
+import { PullRequestSchema } from './gen/google/pubsub/v1/pubsub_pb.ts';
+import { decodePublishRequest } from './publish.ts';
+import { decodeStreamingPullRequest } from './streaming-pull.ts';
 
 /** A codec for one message type. Some implement only the direction that the server needs. */
 interface Codec<T> {

@@ -1,7 +1,7 @@
-import { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import type { AttributeView } from './publish.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import type { AttributeView } from './publish.ts';
 
 /**
  * A PubsubMessage without its data, encoded: what the connector keeps of a message next to the body and writes back

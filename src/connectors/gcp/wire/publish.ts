@@ -1,6 +1,6 @@
-import { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { MAP_KEY, MAP_VALUE, tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.js';
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { MAP_KEY, MAP_VALUE, tagOf, WIRE_LENGTH } from '../../../base/protobuf/tags.ts';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
 
 /** Codec of google.pubsub.v1.PublishRequest and PublishResponse. Bodies and attributes stay where they arrived. */
 

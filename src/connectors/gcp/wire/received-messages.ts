@@ -1,6 +1,6 @@
-import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import { ProtobufWriter, varintLength } from '../../../base/protobuf/writer.js';
-import { ackIdLength, writeAckId, type AckToken } from './ack-id.js';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import { ProtobufWriter, varintLength } from '../../../base/protobuf/writer.ts';
+import { ackIdLength, writeAckId, type AckToken } from './ack-id.ts';
 
 /** Codec of the `received_messages` of google.pubsub.v1.PullResponse and StreamingPullResponse (field 1 in both). */
 

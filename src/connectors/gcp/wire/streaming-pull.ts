@@ -1,6 +1,6 @@
-import { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import { readAckIdSpan, type AckIdList } from './acknowledge.js';
+import { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import { readAckIdSpan, type AckIdList } from './acknowledge.ts';
 
 /** Codec of google.pubsub.v1.StreamingPullRequest. */
 export interface StreamingPullRequestView {

@@ -1,19 +1,19 @@
 /** Converts between the ACLs of Kafka's requests and the broker's stored rules. */
-import { ACCESSES, type Access } from '../../../core/access/resource.js';
-import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/stored-access.js';
-import { encodeId } from '../topics/names.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ACCESSES, type Access } from '../../../core/access/resource.ts';
+import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/stored-access.ts';
+import { encodeId } from '../topics/names.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import type {
   CreateAclsRequestAclCreation as Acl,
   DescribeAclsRequest as Filter,
-} from '../wire/gen/messages.js';
+} from '../wire/gen/messages.ts';
 import {
   OPERATIONS,
   RESOURCE_TYPES as TYPES,
   type AclDefinition,
   type Operation,
   type ResourceType,
-} from './config.js';
+} from './config.ts';
 
 /** In each of Kafka's enumerations, 0 is unknown, 1 matches any value in a filter, and the real values begin at 2. */
 const ANY = 1;

@@ -1,16 +1,16 @@
-import { type Origin, QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.js';
-import { isAdministrator } from '../../kit/access/administrator.js';
-import type { Clients } from '../../kit/access/clients.js';
+import { type Origin, QUOTA_KIND, RULE_KIND } from '../../../core/access/resource.ts';
+import { isAdministrator } from '../../kit/access/administrator.ts';
+import type { Clients } from '../../kit/access/clients.ts';
 import {
   WILDCARD,
   type ScramUsers,
   type StoredRule,
   type StoredRules,
-} from '../../kit/access/stored-access.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import { CLUSTER, invalid, USER_PREFIX } from './acl.js';
-import { AUTO_SUPER_USERS, namesSuperUsers } from './config.js';
+} from '../../kit/access/stored-access.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import { CLUSTER, invalid, USER_PREFIX } from './acl.ts';
+import { AUTO_SUPER_USERS, namesSuperUsers } from './config.ts';
 
 /** Kafka's name for a client that has proved none. */
 export const ANONYMOUS_USER = 'ANONYMOUS';

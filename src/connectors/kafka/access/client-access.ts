@@ -1,17 +1,17 @@
-import { ALL_GRANTS } from '../../../core/access/policy.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { ADMINISTRATION, type Origin } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/stored-access.js';
-import { CLUSTER_CHANNEL } from '../session/rights.js';
-import { resourceOfChannel } from '../topics/names.js';
-import type { ApiName } from '../wire/schema.js';
-import { CLUSTER } from './acl.js';
-import type { Operation } from './config.js';
-import { ANONYMOUS_USER, type Authorizer } from './authorizer.js';
-import { REQUEST_OPERATIONS, type RequestOperations } from './request-operations.js';
+import { ALL_GRANTS } from '../../../core/access/policy.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { ADMINISTRATION, type Origin } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { WILDCARD, type NamedResource, type StoredRule } from '../../kit/access/stored-access.ts';
+import { CLUSTER_CHANNEL } from '../session/rights.ts';
+import { resourceOfChannel } from '../topics/names.ts';
+import type { ApiName } from '../wire/schema.ts';
+import { CLUSTER } from './acl.ts';
+import type { Operation } from './config.ts';
+import { ANONYMOUS_USER, type Authorizer } from './authorizer.ts';
+import { REQUEST_OPERATIONS, type RequestOperations } from './request-operations.ts';
 
 /** An ACL that allows one of these also allows the key. One that denies it does not deny the key. */
 const IMPLIED_BY: Partial<Record<Operation, readonly string[]>> = {

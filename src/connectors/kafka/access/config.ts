@@ -1,7 +1,7 @@
 /** The settings that declare ACLs and quotas, and Kafka's names for the parts of an ACL. */
 import * as v from 'valibot';
-import { listSetting } from '../../../input/schemas/settings.js';
-import { filledText, oneOf, structure, whole } from '../../../input/schemas/shapes.js';
+import { listSetting } from '../../../input/schemas/settings.ts';
+import { filledText, oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
 
 /** In the order of Kafka's codes. */
 export const RESOURCE_TYPES = [

@@ -1,7 +1,7 @@
-import type { DeadLetterOwner } from '../groups/dead-letter-owners.js';
-import { channelOf } from '../topics/names.js';
-import type { Authorizer } from './authorizer.js';
-import { ClientAccess } from './client-access.js';
+import type { DeadLetterOwner } from '../groups/dead-letter-owners.ts';
+import { channelOf } from '../topics/names.ts';
+import type { Authorizer } from './authorizer.ts';
+import { ClientAccess } from './client-access.ts';
 
 /**
  * Whether a user may have a topic's records copied to a dead-letter topic. An isolated user needs `Read` on the topic. Kafka asks for no right

@@ -1,10 +1,10 @@
 /** Applies the ACLs and quotas of the configuration, with the checks of the requests that do the same. */
-import type { Log } from '../../../base/log.js';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import type { Shared } from '../shared.js';
-import { aclsOf, ruleOf } from './acl.js';
-import type { AclDefinition, QuotaDefinition } from './config.js';
-import { rateEntryOf } from './quota-entries.js';
+import type { Log } from '../../../base/log.ts';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import type { Shared } from '../shared.ts';
+import { aclsOf, ruleOf } from './acl.ts';
+import type { AclDefinition, QuotaDefinition } from './config.ts';
+import { rateEntryOf } from './quota-entries.ts';
 
 type Parts = Pick<Shared, 'config' | 'authorizer' | 'quotas'>;
 

@@ -1,10 +1,10 @@
 /** Converts Kafka's quota entries, from a request or from the configuration, to the broker's rates. */
-import type { ByteRates, Direction, QuotaSubject, RateEntry } from '../../kit/quotas/quota.js';
-import { repeatedKeys } from '../session/lists.js';
-import { QUOTA_NAME_CHARS_MAX } from '../session/quota.js';
-import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
-import type { AlterClientQuotasRequestEntryData as Entry } from '../wire/gen/messages.js';
-import { DEFAULT_ENTITY, type QuotaDefinition } from './config.js';
+import type { ByteRates, Direction, QuotaSubject, RateEntry } from '../../kit/quotas/quota.ts';
+import { repeatedKeys } from '../session/lists.ts';
+import { QUOTA_NAME_CHARS_MAX } from '../session/quota.ts';
+import { ErrorCode, KafkaError, quoted } from '../wire/errors.ts';
+import type { AlterClientQuotasRequestEntryData as Entry } from '../wire/gen/messages.ts';
+import { DEFAULT_ENTITY, type QuotaDefinition } from './config.ts';
 
 export const USER = 'user';
 export const CLIENT_ID = 'client-id';

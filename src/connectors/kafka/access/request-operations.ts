@@ -1,5 +1,5 @@
-import type { ApiName } from '../wire/schema.js';
-import type { Operation } from './config.js';
+import type { ApiName } from '../wire/schema.ts';
+import type { Operation } from './config.ts';
 
 /** The operation that a request performs on each type of resource, as Kafka's ACLs see it. It reaches no resource of another type. */
 export interface RequestOperations {

@@ -1,12 +1,12 @@
 /** Imports the ACLs and quotas of the Terraform providers for Kafka and Confluent. */
-import { asNumber } from '../../../input/files/scalars.js';
-import { filled } from '../../kit/importer.js';
-import { notKnown } from '../../kit/not-known.js';
-import type { TerraformProject, TerraformResource } from '../../kit/terraform.js';
-import { KafkaError } from '../wire/errors.js';
-import { aclsOf, operationNamed, ruleOf, USER_PREFIX } from './acl.js';
-import { DEFAULT_ENTITY, RESOURCE_TYPES, type AclDefinition, type QuotaDefinition } from './config.js';
-import { rateEntryOf } from './quota-entries.js';
+import { asNumber } from '../../../input/files/scalars.ts';
+import { filled } from '../../kit/importer.ts';
+import { notKnown } from '../../kit/not-known.ts';
+import type { TerraformProject, TerraformResource } from '../../kit/terraform.ts';
+import { KafkaError } from '../wire/errors.ts';
+import { aclsOf, operationNamed, ruleOf, USER_PREFIX } from './acl.ts';
+import { DEFAULT_ENTITY, RESOURCE_TYPES, type AclDefinition, type QuotaDefinition } from './config.ts';
+import { rateEntryOf } from './quota-entries.ts';
 
 /** Each provider's names for the arguments of an ACL. */
 const ACLS = {

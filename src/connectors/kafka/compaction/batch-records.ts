@@ -1,9 +1,9 @@
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { nextTurn } from '../../../base/turn.js';
-import type { StoredBatch } from '../../../core/batch-types.js';
-import { recordOfMessage } from '../records/translator.js';
-import { decompress, DECOMPRESSED_BYTES_MAX } from '../wire/batch/compression/decompress.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { StoredBatch } from '../../../core/batch-types.ts';
+import { recordOfMessage } from '../records/translator.ts';
+import { decompress, DECOMPRESSED_BYTES_MAX } from '../wire/batch/compression/decompress.ts';
 import {
   AT,
   ATTRIBUTE,
@@ -11,9 +11,9 @@ import {
   NO_TIMESTAMP,
   readBatchHeader,
   updateCrc,
-} from '../wire/batch/header.js';
-import { RecordCursor } from '../wire/batch/record-cursor.js';
-import { asBuffer, writeInt64 } from '../wire/bytes.js';
+} from '../wire/batch/header.ts';
+import { RecordCursor } from '../wire/batch/record-cursor.ts';
+import { asBuffer, writeInt64 } from '../wire/bytes.ts';
 
 /** The work between two turns of the event loop, which takes a few milliseconds. A record counts as its size plus `RECORD_BYTES`. */
 const TURN_BYTES = 2 ** 20;

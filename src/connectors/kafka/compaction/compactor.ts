@@ -1,14 +1,14 @@
-import { periodOf, type Timer } from '../../../base/clock.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import { channelOf, TOPIC_KIND } from '../topics/names.js';
-import { topicRulesOf, type TopicRules } from '../topics/topic-config.js';
-import { allTopics, findTopic, type Topic } from '../topics/topics.js';
-import { KEY_MAP_BYTES_MAX } from './key-map.js';
-import { CompactedPartition, compactionAgeOf, type CompactionParts } from './partition.js';
+import { periodOf, type Timer } from '../../../base/clock.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import { channelOf, TOPIC_KIND } from '../topics/names.ts';
+import { topicRulesOf, type TopicRules } from '../topics/topic-config.ts';
+import { allTopics, findTopic, type Topic } from '../topics/topics.ts';
+import { KEY_MAP_BYTES_MAX } from './key-map.ts';
+import { CompactedPartition, compactionAgeOf, type CompactionParts } from './partition.ts';
 
 /** As Kafka's `log.cleaner.backoff.ms`. A topic whose records are compacted younger shortens it. */
 const PERIOD_MS_MAX = 15_000;

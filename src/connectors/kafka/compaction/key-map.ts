@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { asBuffer } from '../wire/bytes.js';
+import { asBuffer } from '../wire/bytes.ts';
 
 /** The memory for the keys of one pass, which is about 300,000 short keys. One partition is compacted at a time. */
 export const KEY_MAP_BYTES_MAX = 32 * 2 ** 20;

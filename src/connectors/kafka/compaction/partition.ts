@@ -1,10 +1,10 @@
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { Clock } from '../../../base/clock.js';
-import type { BatchSpan } from '../../../core/batch-types.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { TopicRules } from '../topics/topic-config.js';
-import { Pass } from './pass.js';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { BatchSpan } from '../../../core/batch-types.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { TopicRules } from '../topics/topic-config.ts';
+import { Pass } from './pass.ts';
 
 /** Kafka never compacts its active segment, so applications expect to read what they have just written. This age stands in for it. */
 const ACTIVE_AGE_MS_MAX = 5 * 60_000;

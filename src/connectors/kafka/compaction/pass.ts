@@ -1,9 +1,9 @@
-import { nextTurn } from '../../../base/turn.js';
-import type { AbortedTransaction, BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { RecordWalker, type Kept } from './batch-records.js';
-import { KeyMap } from './key-map.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { AbortedTransaction, BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { RecordWalker, type Kept } from './batch-records.ts';
+import { KeyMap } from './key-map.ts';
 
 /** How much is read, and rewritten, at a time. */
 const PAGE_BYTES = 2 ** 20;

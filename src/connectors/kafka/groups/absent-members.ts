@@ -1,6 +1,6 @@
-import type { Clock } from '../../../base/clock.js';
-import { CutOff } from '../../../core/faults/cut-off.js';
-import type { Group, MemberDescription } from './group.js';
+import type { Clock } from '../../../base/clock.ts';
+import { CutOff } from '../../../core/faults/cut-off.ts';
+import type { Group, MemberDescription } from './group.ts';
 
 /** A removed member learns of it from its next heartbeat. By default, clients send one at least every five seconds. */
 const UNAWARE_MS = 6_000;

@@ -1,4 +1,4 @@
-import { topicsOf, type Group } from './group.js';
+import { topicsOf, type Group } from './group.ts';
 
 /**
  * The topics that each group has subscribed to since the last reset. A consumer leaves its group while it restarts after an error, so the

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { GroupWorld, outcomeOf } from '../../../../test/support/kafka/group-world.js';
-import type { CommitEvent } from './coordinator.js';
+import { GroupWorld, outcomeOf } from '../../../../test/support/kafka/group-world.ts';
+import type { CommitEvent } from './coordinator.ts';
 
 function withTopic(config: ConstructorParameters<typeof GroupWorld>[0] = {}): GroupWorld {
   const world = new GroupWorld(config);

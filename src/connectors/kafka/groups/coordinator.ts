@@ -1,17 +1,17 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { periodOf, realTime, type Timer } from '../../../base/clock.js';
-import type { PartitionStore } from '../../../core/ports/partition-state.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView, RegistryIndex } from '../../../core/registry/types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import { TOPIC_KIND } from '../topics/names.js';
-import { findTopic } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { ClassicGroup } from './classic/classic-group.js';
-import { ConsumerGroup } from './consumer/consumer-group.js';
-import { notCoordinator, type CommitClaim, type Group, type GroupContext } from './group.js';
-import { requireGroupId } from './limits.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { periodOf, realTime, type Timer } from '../../../base/clock.ts';
+import type { PartitionStore } from '../../../core/ports/partition-state.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryView, RegistryIndex } from '../../../core/registry/types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import { TOPIC_KIND } from '../topics/names.ts';
+import { findTopic } from '../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { ClassicGroup } from './classic/classic-group.ts';
+import { ConsumerGroup } from './consumer/consumer-group.ts';
+import { notCoordinator, type CommitClaim, type Group, type GroupContext } from './group.ts';
+import { requireGroupId } from './limits.ts';
 import {
   isOfCurrentTopic,
   keyPrefixOf,
@@ -21,7 +21,7 @@ import {
   type CommittedOffset,
   type GroupCommit,
   type NewOffset,
-} from './offsets.js';
+} from './offsets.ts';
 import {
   NEW_GROUP,
   putGroup,
@@ -30,14 +30,14 @@ import {
   storedGroup,
   storedGroupIds,
   type StoredGroup,
-} from './stored-groups.js';
-import { RegistryWriter, type Batch, type EntryChange } from './writer.js';
-import { AbsentMembers } from './absent-members.js';
-import { ActiveGroups } from './active-groups.js';
-import { runInTurns, type Steps } from '../../../base/slices.js';
-import { ShareGroup } from './share/share-group.js';
-import { removeWindows } from './share/windows.js';
-import { RebalanceCauses } from './rebalance-causes.js';
+} from './stored-groups.ts';
+import { RegistryWriter, type Batch, type EntryChange } from './writer.ts';
+import { AbsentMembers } from './absent-members.ts';
+import { ActiveGroups } from './active-groups.ts';
+import { runInTurns, type Steps } from '../../../base/slices.ts';
+import { ShareGroup } from './share/share-group.ts';
+import { removeWindows } from './share/windows.ts';
+import { RebalanceCauses } from './rebalance-causes.ts';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
 const EXPIRY_PERIOD_MS = 10 * 60_000;

@@ -1,7 +1,7 @@
 // Who has chosen where a share group's records are copied. The group can get further topics at any time, so each copy is checked (ADR-0100).
 import { isDeepStrictEqual } from 'node:util';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
 
 /** By group id. It is an entry of its own, because earlier releases refuse an unknown name among a group's settings. */
 export const DEAD_LETTER_OWNERS_KIND = 'kafka.dead-letter-owners';

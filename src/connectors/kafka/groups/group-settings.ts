@@ -1,11 +1,11 @@
 // The settings of groups. As in Kafka, they can be set before their group exists, and they outlast it.
 import { isDeepStrictEqual } from 'node:util';
-import type { Broker } from '../../../core/broker-api.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import type { KafkaConfig } from '../config.js';
-import { topicNameProblem } from '../topics/names.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import type { KafkaConfig } from '../config.ts';
+import { topicNameProblem } from '../topics/names.ts';
 import {
   BOOLEAN,
   checkedConfigs,
@@ -15,10 +15,10 @@ import {
   type SettingTable,
   type TopicConfigs,
   type ValueRule,
-} from '../topics/topic-settings.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { GROUP_LIMITS, requireGroupId } from './limits.js';
-import { ownerChanges, type DeadLetterChoice, type DeadLetterOwner } from './dead-letter-owners.js';
+} from '../topics/topic-settings.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { GROUP_LIMITS, requireGroupId } from './limits.ts';
+import { ownerChanges, type DeadLetterChoice, type DeadLetterOwner } from './dead-letter-owners.ts';
 
 /** By group id. They are in the catalog, because the leader of every log needs them. */
 export const GROUP_CONFIG_KIND = 'kafka.group-config';

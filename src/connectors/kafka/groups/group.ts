@@ -1,12 +1,12 @@
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { KafkaConfig } from '../config.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { NewOffset } from './offsets.js';
-import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.js';
-import type { BatchLogs } from '../../../core/batch-types.js';
-import type { RebalanceCauses } from './rebalance-causes.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { KafkaConfig } from '../config.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { NewOffset } from './offsets.ts';
+import type { GroupRecord, GroupType, StoredGroup } from './stored-groups.ts';
+import type { BatchLogs } from '../../../core/batch-types.ts';
+import type { RebalanceCauses } from './rebalance-causes.ts';
 
 /** Kafka's names. `Reconciling` is the rebalance of a group of the type `consumer`. */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Reconciling' | 'Stable';

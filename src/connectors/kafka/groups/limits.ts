@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 
 export const GROUP_LIMITS = {
   /** A group id, a static member's instance id, a member id, and the names of protocols. */

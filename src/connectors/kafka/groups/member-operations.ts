@@ -1,23 +1,23 @@
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { ClassicGroup } from './classic/classic-group.js';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { ClassicGroup } from './classic/classic-group.ts';
 import {
   CONSUMER,
   type JoinRequest,
   type JoinResult,
   type SyncRequest,
   type SyncResult,
-} from './classic/member.js';
-import { ConsumerGroup } from './consumer/consumer-group.js';
+} from './classic/member.ts';
+import { ConsumerGroup } from './consumer/consumer-group.ts';
 import {
   JOINING,
   type HeartbeatRequest,
   type HeartbeatResult,
   type MatchRequest,
-} from './consumer/member.js';
-import type { GroupCoordinator } from './coordinator.js';
-import { notCoordinator, unknownMember, type Leaver, type Membership } from './group.js';
-import { requireGroupId } from './limits.js';
-import { NEW_GROUP, type GroupType } from './stored-groups.js';
+} from './consumer/member.ts';
+import type { GroupCoordinator } from './coordinator.ts';
+import { notCoordinator, unknownMember, type Leaver, type Membership } from './group.ts';
+import { requireGroupId } from './limits.ts';
+import { NEW_GROUP, type GroupType } from './stored-groups.ts';
 
 /** The requests of a group's members. `signal` fires when the member's connection closes. */
 export interface MemberOperations {

@@ -1,5 +1,5 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import { committedOffset, type GroupCommit } from './offsets.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { committedOffset, type GroupCommit } from './offsets.ts';
 
 /** After a longer pause, a commit no longer continues the earlier ones. */
 const COMMIT_PAUSE_MS_MAX = 60_000;

@@ -1,7 +1,7 @@
 // Committed offsets are registry entries, one for each group and partition, so a commit never has to merge.
-import type { RegistryView } from '../../../core/registry/types.js';
-import { findTopic } from '../topics/topics.js';
-import type { Batch } from './writer.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { findTopic } from '../topics/topics.ts';
+import type { Batch } from './writer.ts';
 
 export const OFFSETS_KIND = 'kafka.offsets';
 

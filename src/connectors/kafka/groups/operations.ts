@@ -1,8 +1,8 @@
-import { findTopic, partitionLog, unknownTopic } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { CONSUMER } from './classic/member.js';
-import { ConsumerGroup } from './consumer/consumer-group.js';
-import type { GroupCoordinator } from './coordinator.js';
+import { findTopic, partitionLog, unknownTopic } from '../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { CONSUMER } from './classic/member.ts';
+import { ConsumerGroup } from './consumer/consumer-group.ts';
+import type { GroupCoordinator } from './coordinator.ts';
 import {
   groupNotFound,
   notOfType,
@@ -11,9 +11,9 @@ import {
   type GroupDescription,
   type GroupSummary,
   type Membership,
-} from './group.js';
-import { GROUP_LIMITS, requireGroupId } from './limits.js';
-import { memberOperations, type MemberOperations } from './member-operations.js';
+} from './group.ts';
+import { GROUP_LIMITS, requireGroupId } from './limits.ts';
+import { memberOperations, type MemberOperations } from './member-operations.ts';
 import {
   committedOffset,
   offsetKeyOf,
@@ -22,11 +22,11 @@ import {
   type GroupCommit,
   type NewOffset,
   type TopicPartition,
-} from './offsets.js';
-import { isReset } from './offset-resets.js';
-import { shareOperations, type ShareOperations } from './share/operations.js';
-import { ShareGroup } from './share/share-group.js';
-import { removeWindows } from './share/windows.js';
+} from './offsets.ts';
+import { isReset } from './offset-resets.ts';
+import { shareOperations, type ShareOperations } from './share/operations.ts';
+import { ShareGroup } from './share/share-group.ts';
+import { removeWindows } from './share/windows.ts';
 
 /** What an offset's entry holds besides the texts that clients choose. */
 const OFFSET_ENTRY_CHARS = 256;

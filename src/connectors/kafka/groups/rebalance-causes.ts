@@ -1,7 +1,7 @@
-import type { Clock } from '../../../base/clock.js';
-import type { Setbacks } from '../../../core/ports/setbacks.js';
-import { cut } from '../../kit/refusals/excerpt.js';
-import { groupChannelOf } from '../session/rights.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Setbacks } from '../../../core/ports/setbacks.ts';
+import { cut } from '../../kit/refusals/excerpt.ts';
+import { groupChannelOf } from '../session/rights.ts';
 
 /** How many members that have left a coordinator remembers, in order to recognize one that comes back. */
 const LEAVERS_MAX = 1_000;

@@ -1,7 +1,7 @@
 // A group is one registry entry, and each member another, so that a large group stays below the limit of one value.
-import type { RegistryView } from '../../../core/registry/types.js';
-import { keyPrefixOf, OFFSETS_KIND, type CommittedOffset } from './offsets.js';
-import type { Batch } from './writer.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { keyPrefixOf, OFFSETS_KIND, type CommittedOffset } from './offsets.ts';
+import type { Batch } from './writer.ts';
 
 export const GROUP_KIND = 'kafka.group';
 export const MEMBER_KIND = 'kafka.group-member';

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { deferred, type Deferred } from '../../../base/deferred.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { PartitionStore } from '../../../core/ports/partition-state.js';
-import type { RegistryView } from '../../../core/registry/types.js';
+import { deferred, type Deferred } from '../../../base/deferred.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { PartitionStore } from '../../../core/ports/partition-state.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
 
 /** A batch takes no further write once it has this many changes. */
 const BATCH_CHANGES_MAX = 1_000;

@@ -1,5 +1,5 @@
 /** Reads the users in JAAS configurations. */
-import type { ListedUser } from '../../kit/access/secrets.js';
+import type { ListedUser } from '../../kit/access/secrets.ts';
 
 /** Quoted text, which may look like a comment, or a comment. */
 const TEXT_OR_COMMENT = /("(?:\\.|[^"\\])*")|\/\/.*|\/\*[^]*?\*\//g;

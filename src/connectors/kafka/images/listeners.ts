@@ -1,12 +1,12 @@
-import { asBoolean } from '../../../input/files/scalars.js';
+import { asBoolean } from '../../../input/files/scalars.ts';
 import {
   DEFAULT_PORT,
   SECURITY_PROTOCOLS,
   type ListenerDefinition,
   type SecurityProtocol,
-} from '../config.js';
-import { whyClosed } from '../network/listeners.js';
-import type { Variables } from './variables.js';
+} from '../config.ts';
+import { whyClosed } from '../network/listeners.ts';
+import type { Variables } from './variables.ts';
 
 /** One item of a list such as `PLAINTEXT://:9092,HOST://localhost:29092`. */
 interface Address {

@@ -1,12 +1,12 @@
-import type { ForeignReader } from '../../kit/foreign-settings.js';
-import { namesSuperUsers } from '../access/config.js';
-import { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type KafkaConfig, type TopicDefinition } from '../config.js';
-import { PARTITIONS_MAX, topicNameProblem } from '../topics/names.js';
-import { readListeners } from './listeners.js';
-import { warnOfUnused } from './unused.js';
-import { readAuthorizer, readUsers } from './users.js';
-import { Variables } from './variables.js';
-import { asBoolean } from '../../../input/files/scalars.js';
+import type { ForeignReader } from '../../kit/foreign-settings.ts';
+import { namesSuperUsers } from '../access/config.ts';
+import { MESSAGE_BYTES_MAX, REQUEST_BYTES_MAX, type KafkaConfig, type TopicDefinition } from '../config.ts';
+import { PARTITIONS_MAX, topicNameProblem } from '../topics/names.ts';
+import { readListeners } from './listeners.ts';
+import { warnOfUnused } from './unused.ts';
+import { readAuthorizer, readUsers } from './users.ts';
+import { Variables } from './variables.ts';
+import { asBoolean } from '../../../input/files/scalars.ts';
 
 const MINUTE_MS = 60_000;
 

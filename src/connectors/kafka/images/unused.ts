@@ -1,5 +1,5 @@
-import { TOPIC_SETTINGS } from '../topics/topic-settings.js';
-import type { Variables } from './variables.js';
+import { TOPIC_SETTINGS } from '../topics/topic-settings.ts';
+import type { Variables } from './variables.ts';
 
 const anyOf = (...patterns: readonly string[]): RegExp => new RegExp(`^(${patterns.join('|')})$`);
 

@@ -1,6 +1,6 @@
-import { FileError, readTextFile } from '../../../input/files/read-file.js';
-import { readBrokerJaas } from './jaas.js';
-import type { Variables } from './variables.js';
+import { FileError, readTextFile } from '../../../input/files/read-file.ts';
+import { readBrokerJaas } from './jaas.ts';
+import type { Variables } from './variables.ts';
 
 /** Bitnami's image has this login unless it is given others. */
 const BITNAMI_LOGIN = { name: 'user', password: 'bitnami' };

@@ -1,5 +1,5 @@
-import type { Environment } from '../../../input/files/variables.js';
-import type { ForeignValue } from '../../kit/foreign-settings.js';
+import type { Environment } from '../../../input/files/variables.ts';
+import type { ForeignValue } from '../../kit/foreign-settings.ts';
 
 /** Only a broker's container has one of these. */
 const BROKER_SIGNS =

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { settings, type KafkaConfig } from '../config.js';
-import { advertisedEndpoint, configuredEndpoints, isThroughPublishedPort } from './advertised.js';
-import { listenerProblems, listenersOf } from './listeners.js';
+import { settings, type KafkaConfig } from '../config.ts';
+import { advertisedEndpoint, configuredEndpoints, isThroughPublishedPort } from './advertised.ts';
+import { listenerProblems, listenersOf } from './listeners.ts';
 
 const configOf = (kafka: object): KafkaConfig =>
   v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {}, ...kafka } } }).connectors.kafka;

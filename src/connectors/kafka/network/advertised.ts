@@ -1,9 +1,9 @@
 import { BlockList, isIPv4, type Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import type { Endpoint } from '../../kit/cluster-nodes.js';
-import { dialledName, guessDialledHost } from '../../../transport/net/certificate-hosts.js';
-import type { KafkaConfig } from '../config.js';
-import { listenersOf } from './listeners.js';
+import type { Endpoint } from '../../kit/cluster-nodes.ts';
+import { dialledName, guessDialledHost } from '../../../transport/net/certificate-hosts.ts';
+import type { KafkaConfig } from '../config.ts';
+import { listenersOf } from './listeners.ts';
 
 type Addresses = Pick<Socket, 'localAddress' | 'localPort' | 'remoteAddress'>;
 

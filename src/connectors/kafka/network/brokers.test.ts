@@ -1,9 +1,9 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import { settings } from '../config.js';
-import { Brokers } from './brokers.js';
+import { channelName } from '../../../core/channel-name.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import { settings } from '../config.ts';
+import { Brokers } from './brokers.ts';
 
 const socket = { localAddress: '10.0.0.1', localPort: 9092, remoteAddress: '10.0.0.9' };
 const LOGS = Array.from({ length: 20 }, (_, i) => channelName(`log-${i}`));

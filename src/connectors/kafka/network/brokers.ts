@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { ClusterLayout, ClusterNodes, Endpoint } from '../../kit/cluster-nodes.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { KafkaConfig } from '../config.js';
-import { advertisedEndpoint } from './advertised.js';
-import { listenersOf } from './listeners.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { ClusterLayout, ClusterNodes, Endpoint } from '../../kit/cluster-nodes.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { KafkaConfig } from '../config.ts';
+import { advertisedEndpoint } from './advertised.ts';
+import { listenersOf } from './listeners.ts';
 
 /** For each log, the nodes through which one client's share sessions fetch it. */
 export type ServingNodes = ReadonlyMap<ChannelName, readonly string[]>;

@@ -1,7 +1,7 @@
 import { isIPv6 } from 'node:net';
-import type { Endpoint } from '../../kit/cluster-nodes.js';
-import type { KafkaConfig } from '../config.js';
-import { listenersOf } from './listeners.js';
+import type { Endpoint } from '../../kit/cluster-nodes.ts';
+import type { KafkaConfig } from '../config.ts';
+import { listenersOf } from './listeners.ts';
 
 /** A listener in the notation of Kafka's broker settings. */
 export interface DescribedListener {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { deferred } from '../../../base/deferred.js';
-import { channelName } from '../../../core/channel-name.js';
-import { LeaderWaits } from './leader-waits.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { deferred } from '../../../base/deferred.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { LeaderWaits } from './leader-waits.ts';
 
 it('waits for a slow leader, but refuses reads while there is none', async () => {
   const clock = new ManualClock();

@@ -1,7 +1,7 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ClusterNodes } from '../../kit/cluster-nodes.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ClusterNodes } from '../../kit/cluster-nodes.ts';
 
 /** How often a pending read checks that its log has a leader. A hand-over takes less. */
 const CHECK_MS = 1_000;

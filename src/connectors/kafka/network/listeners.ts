@@ -1,11 +1,11 @@
-import { portOrDefault } from '../../kit/descriptor.js';
+import { portOrDefault } from '../../kit/descriptor.ts';
 import {
   DEFAULT_PORT,
   DEFAULT_TLS_PORT,
   type KafkaConfig,
   type ListenerDefinition,
   type SecurityProtocol,
-} from '../config.js';
+} from '../config.ts';
 
 /** A port of the connector, from `listeners` or from the settings for a single address. */
 export interface KafkaListener {

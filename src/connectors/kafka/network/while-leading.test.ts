@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { ClusterNodes } from '../../kit/cluster-nodes.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { whileLeading } from './while-leading.js';
+import type { ClusterNodes } from '../../kit/cluster-nodes.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { whileLeading } from './while-leading.ts';
 
 describe("a coordinator's operation in a cluster with one partition", () => {
   function rig() {

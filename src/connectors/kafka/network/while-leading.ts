@@ -1,5 +1,5 @@
-import { notLeader } from '../../../core/ports/leadership.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { notLeader } from '../../../core/ports/leadership.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
 
 /** `signal` fires when the caller no longer waits. */
 type Operation = (request: never, signal?: AbortSignal) => Promise<unknown>;

@@ -1,16 +1,16 @@
 import { deserialize, serialize } from 'node:v8';
-import type { AnswerCodec, Codec } from '../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../core/ports/services.js';
-import type { ReaderQuery } from '../../kit/resources/partitions.js';
-import type { GroupOperations } from '../groups/operations.js';
-import { KafkaError } from '../wire/errors.js';
-import type { ProgressSources } from '../tracing/group-progress.js';
-import type { CandidateCounts, FirstFetch } from '../tracing/group-starts.js';
-import type { TransactionOperations } from '../transactions/operations.js';
-import type { OtherPartitions, TransactionName } from '../transactions/other-partitions.js';
-import type { Transaction, TransactionSummary } from '../transactions/transaction.js';
-import type { Counts } from './cluster-counts.js';
-import type { PackedGroup } from './packed-groups.js';
+import type { AnswerCodec, Codec } from '../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../core/ports/services.ts';
+import type { ReaderQuery } from '../../kit/resources/partitions.ts';
+import type { GroupOperations } from '../groups/operations.ts';
+import { KafkaError } from '../wire/errors.ts';
+import type { ProgressSources } from '../tracing/group-progress.ts';
+import type { CandidateCounts, FirstFetch } from '../tracing/group-starts.ts';
+import type { TransactionOperations } from '../transactions/operations.ts';
+import type { OtherPartitions, TransactionName } from '../transactions/other-partitions.ts';
+import type { Transaction, TransactionSummary } from '../transactions/transaction.ts';
+import type { Counts } from './cluster-counts.ts';
+import type { PackedGroup } from './packed-groups.ts';
 
 /** What any node can ask of one partition's coordinators. Nodes send these names to each other, so they cannot change. */
 export interface PartitionOperations

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/clock.js';
+import type { Clock } from '../../../base/clock.ts';
 
 /** With less room than this below a limit, the counts are fetched before each new group or id. */
 const EXACT_WITHIN = 256;

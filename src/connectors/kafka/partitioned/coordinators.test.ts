@@ -1,14 +1,14 @@
 import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { MemoryCluster } from '../../../../test/support/cluster/memory-cluster.js';
-import { ManualClock } from '../../../base/clock.js';
-import { deferred } from '../../../base/deferred.js';
-import { SeededIds } from '../../../base/ids.js';
-import { silentLog } from '../../../base/log.js';
-import { settings } from '../config.js';
-import { channelOf, TOPIC_KIND } from '../topics/names.js';
-import { Topics } from '../topics/topics.js';
-import { PartitionedCoordinators } from './coordinators.js';
+import { MemoryCluster } from '../../../../test/support/cluster/memory-cluster.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { deferred } from '../../../base/deferred.ts';
+import { SeededIds } from '../../../base/ids.ts';
+import { silentLog } from '../../../base/log.ts';
+import { settings } from '../config.ts';
+import { channelOf, TOPIC_KIND } from '../topics/names.ts';
+import { Topics } from '../topics/topics.ts';
+import { PartitionedCoordinators } from './coordinators.ts';
 
 const CONFIG = v.parse(settings, { connectors: { kafka: { externalSchemaRegistry: {} } } }).connectors.kafka;
 const OUTSIDER = { groupId: 'g', memberId: '', instanceId: null, generation: -1, clientId: '', version: 9 };

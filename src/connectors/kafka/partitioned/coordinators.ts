@@ -1,20 +1,20 @@
 import { setMaxListeners } from 'node:events';
-import { realTime } from '../../../base/clock.js';
-import { deferred, type Deferred } from '../../../base/deferred.js';
-import { within } from '../../../base/within.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
-import { notLeader } from '../../../core/ports/leadership.js';
-import type { ServedBy } from '../../../core/ports/services.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
-import { USED_KIND } from '../../kit/hosting/protocol-use.js';
-import type { ReaderQuery } from '../../kit/resources/partitions.js';
-import type { GroupOperations } from '../groups/operations.js';
-import type { GroupStats } from '../resources/group-stats.js';
-import { TOPIC_KIND } from '../topics/names.js';
-import type { ProgressSources } from '../tracing/group-progress.js';
-import type { FirstFetch } from '../tracing/group-starts.js';
-import type { TransactionOperations } from '../transactions/operations.js';
+import { realTime } from '../../../base/clock.ts';
+import { deferred, type Deferred } from '../../../base/deferred.ts';
+import { within } from '../../../base/within.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
+import { notLeader } from '../../../core/ports/leadership.ts';
+import type { ServedBy } from '../../../core/ports/services.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.ts';
+import { USED_KIND } from '../../kit/hosting/protocol-use.ts';
+import type { ReaderQuery } from '../../kit/resources/partitions.ts';
+import type { GroupOperations } from '../groups/operations.ts';
+import type { GroupStats } from '../resources/group-stats.ts';
+import { TOPIC_KIND } from '../topics/names.ts';
+import type { ProgressSources } from '../tracing/group-progress.ts';
+import type { FirstFetch } from '../tracing/group-starts.ts';
+import type { TransactionOperations } from '../transactions/operations.ts';
 import {
   COORDINATORS,
   type OtherCoordinators,
@@ -22,12 +22,12 @@ import {
   type OperationName,
   type RequestOf,
   type ResultOf,
-} from './calls.js';
-import { ClusterCounts } from './cluster-counts.js';
-import { LedPartition, type LedPartitionParts } from './led-partition.js';
-import { unpackGroup } from './packed-groups.js';
-import { pendingRecordsIn } from './pending-offsets.js';
-import { KEYED_KINDS } from './records.js';
+} from './calls.ts';
+import { ClusterCounts } from './cluster-counts.ts';
+import { LedPartition, type LedPartitionParts } from './led-partition.ts';
+import { unpackGroup } from './packed-groups.ts';
+import { pendingRecordsIn } from './pending-offsets.ts';
+import { KEYED_KINDS } from './records.ts';
 
 const NAME = 'kafka';
 /** How long a call waits for its partition to copy the records from the catalog. */

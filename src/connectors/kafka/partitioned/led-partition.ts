@@ -1,27 +1,27 @@
-import type { PartitionStore } from '../../../core/ports/partition-state.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import { GroupCoordinator } from '../groups/coordinator.js';
-import { groupOperations, type GroupOperations } from '../groups/operations.js';
-import { GroupProgress } from '../tracing/group-progress.js';
-import { GroupStarts } from '../tracing/group-starts.js';
-import { TransactionCoordinator } from '../transactions/coordinator.js';
-import { transactionOperations } from '../transactions/operations.js';
-import type { OtherPartitions } from '../transactions/other-partitions.js';
+import type { PartitionStore } from '../../../core/ports/partition-state.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import { GroupCoordinator } from '../groups/coordinator.ts';
+import { groupOperations, type GroupOperations } from '../groups/operations.ts';
+import { GroupProgress } from '../tracing/group-progress.ts';
+import { GroupStarts } from '../tracing/group-starts.ts';
+import { TransactionCoordinator } from '../transactions/coordinator.ts';
+import { transactionOperations } from '../transactions/operations.ts';
+import type { OtherPartitions } from '../transactions/other-partitions.ts';
 import {
   findTransaction,
   isOngoing,
   summariesIn,
   TRANSACTION_KIND,
   TRANSACTION_LIMITS,
-} from '../transactions/transaction.js';
-import type { OtherCoordinators, PartitionOperations } from './calls.js';
-import type { ClusterCounts, Counts } from './cluster-counts.js';
-import { packGroups } from './packed-groups.js';
-import { PendingOffsets } from './pending-offsets.js';
-import { joinedRegistry } from './records.js';
+} from '../transactions/transaction.ts';
+import type { OtherCoordinators, PartitionOperations } from './calls.ts';
+import type { ClusterCounts, Counts } from './cluster-counts.ts';
+import { packGroups } from './packed-groups.ts';
+import { PendingOffsets } from './pending-offsets.ts';
+import { joinedRegistry } from './records.ts';
 
 export interface LedPartitionParts {
   readonly config: KafkaConfig;

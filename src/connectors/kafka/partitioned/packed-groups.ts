@@ -1,9 +1,9 @@
 // A list of groups needs all their offsets, so these travel between nodes as arrays of numbers.
-import { inSlices } from '../../../base/slices.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ReaderQuery } from '../../kit/resources/partitions.js';
-import { storedGroupIds } from '../groups/stored-groups.js';
-import { readGroupStats, isStored, type GroupStats } from '../resources/group-stats.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ReaderQuery } from '../../kit/resources/partitions.ts';
+import { storedGroupIds } from '../groups/stored-groups.ts';
+import { readGroupStats, isStored, type GroupStats } from '../resources/group-stats.ts';
 
 const NUMBERS_PER_OFFSET = 3;
 

@@ -1,11 +1,11 @@
-import { realTime, type Timer } from '../../../base/clock.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { GroupCoordinator } from '../groups/coordinator.js';
-import type { Membership } from '../groups/group.js';
-import { keyPrefixOf, offsetKeyOf, type GroupCommit, type NewOffset } from '../groups/offsets.js';
-import type { EntryChange } from '../groups/writer.js';
-import type { TransactionCommit, TransactionName } from '../transactions/other-partitions.js';
-import { isActive, TRANSACTION_KIND, type Transaction } from '../transactions/transaction.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { GroupCoordinator } from '../groups/coordinator.ts';
+import type { Membership } from '../groups/group.ts';
+import { keyPrefixOf, offsetKeyOf, type GroupCommit, type NewOffset } from '../groups/offsets.ts';
+import type { EntryChange } from '../groups/writer.ts';
+import type { TransactionCommit, TransactionName } from '../transactions/other-partitions.ts';
+import { isActive, TRANSACTION_KIND, type Transaction } from '../transactions/transaction.ts';
 
 export const PENDING_KIND = 'kafka.pending-offsets';
 

@@ -1,9 +1,9 @@
-import type { KeyedKind } from '../../../core/ports/partition-state.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { OFFSETS_KIND } from '../groups/offsets.js';
-import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.js';
-import { TRANSACTION_KIND } from '../transactions/transaction.js';
-import { PENDING_KIND } from './pending-offsets.js';
+import type { KeyedKind } from '../../../core/ports/partition-state.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { OFFSETS_KIND } from '../groups/offsets.ts';
+import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.ts';
+import { TRANSACTION_KIND } from '../transactions/transaction.ts';
+import { PENDING_KIND } from './pending-offsets.ts';
 
 /** The routing key is a group id or a transactional id. */
 export const KEYED_KINDS: readonly KeyedKind[] = [

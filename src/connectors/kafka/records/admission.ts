@@ -1,14 +1,14 @@
 // The rules of a topic, for records that do not come from one of Kafka's producers.
-import { BrokerError } from '../../../core/errors.js';
-import type { Translator } from '../../../core/message.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { KafkaConfig } from '../config.js';
-import { topicOfChannel } from '../topics/names.js';
-import { topicRulesOf, type TopicRules } from '../topics/topic-config.js';
-import { findTopic } from '../topics/topics.js';
-import { singleBatchBytes } from '../wire/batch/build.js';
-import { KEY_TAG } from './tags.js';
-import { recordOfMessage, translator, type RecordContent } from './translator.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Translator } from '../../../core/message.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { KafkaConfig } from '../config.ts';
+import { topicOfChannel } from '../topics/names.ts';
+import { topicRulesOf, type TopicRules } from '../topics/topic-config.ts';
+import { findTopic } from '../topics/topics.ts';
+import { singleBatchBytes } from '../wire/batch/build.ts';
+import { KEY_TAG } from './tags.ts';
+import { recordOfMessage, translator, type RecordContent } from './translator.ts';
 
 /** Returns the size of a batch of this record alone. Throws `invalid-argument` if the topic would refuse that batch. */
 export function admittedBytes(topic: string, rules: TopicRules, record: RecordContent): number {

@@ -1,7 +1,7 @@
-import type { BatchLogs, LogOffsets } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
-import { wireBatchOf } from './wire-batches.js';
+import type { BatchLogs, LogOffsets } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { readRecords, type KafkaRecord } from '../wire/batch/records.ts';
+import { wireBatchOf } from './wire-batches.ts';
 
 export async function offsetsOf(batches: BatchLogs, channel: ChannelName): Promise<LogOffsets> {
   return (await batches.describe({ channel })).offsets;

@@ -1,18 +1,18 @@
 import { isUtf8 } from 'node:buffer';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { attributeTags, NO_BODY, type Attribute, type PortableMessage } from '../../kit/portable/message.js';
-import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
-import type { PortableReader } from '../../kit/resources/route-endpoints.js';
-import { requireTopic } from '../session/rights.js';
-import type { Shared } from '../shared.js';
-import { timestampRangeOf, topicRulesOf } from '../topics/topic-config.js';
-import { partitionLog } from '../topics/topics.js';
-import type { RecordHeader } from '../wire/batch/record-cursor.js';
-import { admittedBytes } from './admission.js';
-import { partitionOfKey } from './partitioner.js';
-import { HEADERS_TAG, partsOfTags, tagsOfHeaders, TOMBSTONE_TAG } from './tags.js';
-import { FORMAT, messageOfRecord, recordOfMessage, type RecordContent } from './translator.js';
-import { KAFKA_RIGHTS } from '../session/declarations.js';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { attributeTags, NO_BODY, type Attribute, type PortableMessage } from '../../kit/portable/message.ts';
+import type { PortableWriter, WriterRequest } from '../../kit/portable/writer.ts';
+import type { PortableReader } from '../../kit/resources/route-endpoints.ts';
+import { requireTopic } from '../session/rights.ts';
+import type { Shared } from '../shared.ts';
+import { timestampRangeOf, topicRulesOf } from '../topics/topic-config.ts';
+import { partitionLog } from '../topics/topics.ts';
+import type { RecordHeader } from '../wire/batch/record-cursor.ts';
+import { admittedBytes } from './admission.ts';
+import { partitionOfKey } from './partitioner.ts';
+import { HEADERS_TAG, partsOfTags, tagsOfHeaders, TOMBSTONE_TAG } from './tags.ts';
+import { FORMAT, messageOfRecord, recordOfMessage, type RecordContent } from './translator.ts';
+import { KAFKA_RIGHTS } from '../session/declarations.ts';
 
 export const readPortable: PortableReader = (message, { storedAt }) => {
   const { origin, body } = message;

@@ -1,10 +1,10 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { KAFKA_POINTS } from '../strict-points.js';
-import type { TopicRules } from '../topics/topic-config.js';
-import { BATCH_HEADER_BYTES } from '../wire/batch/header.js';
-import type { ValidBatch } from '../wire/batch/validate.js';
-import { ErrorCode, refusalWith } from '../wire/errors.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { KAFKA_POINTS } from '../strict-points.ts';
+import type { TopicRules } from '../topics/topic-config.ts';
+import { BATCH_HEADER_BYTES } from '../wire/batch/header.ts';
+import type { ValidBatch } from '../wire/batch/validate.ts';
+import { ErrorCode, refusalWith } from '../wire/errors.ts';
 
 /** With a shorter retention, the time that a batch spends in its producer would decide. Kafka checks retention this often. */
 const AGE_MS_MIN = 5 * 60_000;

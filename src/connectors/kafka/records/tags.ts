@@ -1,9 +1,9 @@
 // A record's key and headers as the text tags that other protocols have. docs/reference/translation.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
-import { readBodyJson } from '../../../base/body-json.js';
-import type { RecordHeader } from '../wire/batch/record-cursor.js';
-import { asBuffer } from '../wire/bytes.js';
-import { headersInMetadata } from '../../kit/portable/metadata-headers.js';
+import { readBodyJson } from '../../../base/body-json.ts';
+import type { RecordHeader } from '../wire/batch/record-cursor.ts';
+import { asBuffer } from '../wire/bytes.ts';
+import { headersInMetadata } from '../../kit/portable/metadata-headers.ts';
 
 /** The tag that carries a record's key in other protocols. */
 export const KEY_TAG = 'kafka_key';

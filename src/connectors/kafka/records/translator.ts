@@ -1,17 +1,17 @@
 // How a Kafka record appears to other protocols, and their messages to Kafka's clients.
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type {
   AppendedMessage,
   NeutralView,
   OutgoingMessage,
   Translator,
   UnpackedRecord,
-} from '../../../core/message.js';
-import { recordIdOf, topicOfChannel } from '../topics/names.js';
-import { buildBatch, type BatchOptions } from '../wire/batch/build.js';
-import { readBatchHeader } from '../wire/batch/header.js';
-import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
-import { partsOfTags, tagsOfParts } from './tags.js';
+} from '../../../core/message.ts';
+import { recordIdOf, topicOfChannel } from '../topics/names.ts';
+import { buildBatch, type BatchOptions } from '../wire/batch/build.ts';
+import { readBatchHeader } from '../wire/batch/header.ts';
+import { readRecords, type KafkaRecord } from '../wire/batch/records.ts';
+import { partsOfTags, tagsOfParts } from './tags.ts';
 
 /** The `batchFormat` of a partition's log, and the protocol in a record's origin. */
 export const FORMAT = 'kafka';

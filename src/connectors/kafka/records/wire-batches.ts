@@ -3,11 +3,11 @@ import {
   type BatchPage,
   type BatchReadRequest,
   type StoredBatch,
-} from '../../../core/batch-types.js';
-import { buildBatch } from '../wire/batch/build.js';
-import { buildControlBatch } from '../wire/batch/control.js';
-import { AT, readBatchHeader, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.js';
-import { FORMAT, recordOfMessage } from './translator.js';
+} from '../../../core/batch-types.ts';
+import { buildBatch } from '../wire/batch/build.ts';
+import { buildControlBatch } from '../wire/batch/control.ts';
+import { AT, readBatchHeader, setBaseOffset, setLeaderEpoch, updateCrc } from '../wire/batch/header.ts';
+import { FORMAT, recordOfMessage } from './translator.ts';
 
 /** A log is never truncated when its leader changes, so clients need not tell leaders apart. */
 export const LEADER_EPOCH = 0;

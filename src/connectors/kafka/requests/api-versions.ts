@@ -1,7 +1,7 @@
-import type { Handlers, OpenCall, OpenHandler } from '../session/handler.js';
-import { KAFKA_POINTS } from '../strict-points.js';
-import { APIS } from '../wire/codec.js';
-import { ErrorCode, quoted } from '../wire/errors.js';
+import type { Handlers, OpenCall, OpenHandler } from '../session/handler.ts';
+import { KAFKA_POINTS } from '../strict-points.ts';
+import { APIS } from '../wire/codec.ts';
+import { ErrorCode, quoted } from '../wire/errors.ts';
 
 const LIBRARY_CHARS_MAX = 128;
 const SOFTWARE_FROM = 3;

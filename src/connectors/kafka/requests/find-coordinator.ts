@@ -1,8 +1,8 @@
-import { failureOf } from '../session/failures.js';
-import type { Call, Handler } from '../session/handler.js';
-import { requireRight } from '../session/rights.js';
-import { ErrorCode } from '../wire/errors.js';
-import type { FindCoordinatorResponseCoordinator } from '../wire/gen/messages.js';
+import { failureOf } from '../session/failures.ts';
+import type { Call, Handler } from '../session/handler.ts';
+import { requireRight } from '../session/rights.ts';
+import { ErrorCode } from '../wire/errors.ts';
+import type { FindCoordinatorResponseCoordinator } from '../wire/gen/messages.ts';
 
 /** By key type. */
 const COORDINATED = [

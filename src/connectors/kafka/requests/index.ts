@@ -1,17 +1,17 @@
-import type { Handlers } from '../session/handler.js';
-import { ADMIN_HANDLERS } from './admin/index.js';
-import { apiVersions } from './api-versions.js';
-import { fetch } from './fetch.js';
-import { findCoordinator } from './find-coordinator.js';
-import { GROUP_HANDLERS } from './groups/index.js';
-import { listOffsets } from './list-offsets.js';
-import { metadata } from './metadata.js';
-import { offsetForLeaderEpoch } from './offset-for-leader-epoch.js';
-import { inOrder } from './produce-order.js';
-import { produce } from './produce.js';
-import { SASL_HANDLERS } from './sasl/index.js';
-import { SHARE_HANDLERS } from './share/index.js';
-import { TRANSACTION_HANDLERS } from './transactions/index.js';
+import type { Handlers } from '../session/handler.ts';
+import { ADMIN_HANDLERS } from './admin/index.ts';
+import { apiVersions } from './api-versions.ts';
+import { fetch } from './fetch.ts';
+import { findCoordinator } from './find-coordinator.ts';
+import { GROUP_HANDLERS } from './groups/index.ts';
+import { listOffsets } from './list-offsets.ts';
+import { metadata } from './metadata.ts';
+import { offsetForLeaderEpoch } from './offset-for-leader-epoch.ts';
+import { inOrder } from './produce-order.ts';
+import { produce } from './produce.ts';
+import { SASL_HANDLERS } from './sasl/index.ts';
+import { SHARE_HANDLERS } from './share/index.ts';
+import { TRANSACTION_HANDLERS } from './transactions/index.ts';
 
 /** Every request that is served. ApiVersions offers exactly these. */
 export const HANDLERS: Handlers = {

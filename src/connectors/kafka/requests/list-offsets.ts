@@ -1,16 +1,16 @@
-import type { BatchLogs } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { offsetsOf, recordAtTime } from '../records/offsets.js';
-import { LEADER_EPOCH } from '../records/wire-batches.js';
-import { failureOf } from '../session/failures.js';
-import type { Handler } from '../session/handler.js';
-import { mapPartitions, oneAtATime, repeatedKeys } from '../session/lists.js';
-import { requireTopic, requireRight } from '../session/rights.js';
-import { KAFKA_POINTS } from '../strict-points.js';
-import { partitionLog } from '../topics/topics.js';
-import { ErrorCode, KafkaError, refusalWith } from '../wire/errors.js';
-import type { ListOffsetsResponseListOffsetsPartitionResponse as Found } from '../wire/gen/messages.js';
-import { READ_COMMITTED } from './fetch.js';
+import type { BatchLogs } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { offsetsOf, recordAtTime } from '../records/offsets.ts';
+import { LEADER_EPOCH } from '../records/wire-batches.ts';
+import { failureOf } from '../session/failures.ts';
+import type { Handler } from '../session/handler.ts';
+import { mapPartitions, oneAtATime, repeatedKeys } from '../session/lists.ts';
+import { requireTopic, requireRight } from '../session/rights.ts';
+import { KAFKA_POINTS } from '../strict-points.ts';
+import { partitionLog } from '../topics/topics.ts';
+import { ErrorCode, KafkaError, refusalWith } from '../wire/errors.ts';
+import type { ListOffsetsResponseListOffsetsPartitionResponse as Found } from '../wire/gen/messages.ts';
+import { READ_COMMITTED } from './fetch.ts';
 
 /** The timestamps that stand for something else. */
 const LATEST = -1;

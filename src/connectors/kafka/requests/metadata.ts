@@ -1,11 +1,11 @@
-import type { ClusterView } from '../network/brokers.js';
-import { LEADER_EPOCH } from '../records/wire-batches.js';
-import { failureOf, TOPIC_CODES } from '../session/failures.js';
-import type { Call, Handler } from '../session/handler.js';
-import { distinct, mapInSlices } from '../session/lists.js';
-import { clusterOperationsOf, topicOperationsOf } from '../session/operations.js';
-import { requireRight, requireTopicById } from '../session/rights.js';
-import { channelOf } from '../topics/names.js';
+import type { ClusterView } from '../network/brokers.ts';
+import { LEADER_EPOCH } from '../records/wire-batches.ts';
+import { failureOf, TOPIC_CODES } from '../session/failures.ts';
+import type { Call, Handler } from '../session/handler.ts';
+import { distinct, mapInSlices } from '../session/lists.ts';
+import { clusterOperationsOf, topicOperationsOf } from '../session/operations.ts';
+import { requireRight, requireTopicById } from '../session/rights.ts';
+import { channelOf } from '../topics/names.ts';
 import {
   allTopics,
   findTopic,
@@ -13,16 +13,16 @@ import {
   requireTopicName,
   unknownTopic,
   type Topic,
-} from '../topics/topics.js';
-import { reportRefusedMetadata } from '../tracing/refusals.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+} from '../topics/topics.ts';
+import { reportRefusedMetadata } from '../tracing/refusals.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import type {
   MetadataRequestTopic,
   MetadataResponsePartition,
   MetadataResponseTopic,
-} from '../wire/gen/messages.js';
-import { meetsNeeds } from '../../kit/access/declarations.js';
-import { KAFKA_POINTS } from '../strict-points.js';
+} from '../wire/gen/messages.ts';
+import { meetsNeeds } from '../../kit/access/declarations.ts';
+import { KAFKA_POINTS } from '../strict-points.ts';
 
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.LEADER_NOT_AVAILABLE };
 /** The topics that one request creates. Clients ask again for the others. */

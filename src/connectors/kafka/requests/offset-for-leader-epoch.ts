@@ -1,11 +1,11 @@
-import { offsetsOf } from '../records/offsets.js';
-import { LEADER_EPOCH } from '../records/wire-batches.js';
-import { failureOf } from '../session/failures.js';
-import type { Handler } from '../session/handler.js';
-import { mapPartitions } from '../session/lists.js';
-import { requireTopic } from '../session/rights.js';
-import { partitionLog } from '../topics/topics.js';
-import type { OffsetForLeaderEpochResponseEpochEndOffset as EndOffset } from '../wire/gen/messages.js';
+import { offsetsOf } from '../records/offsets.ts';
+import { LEADER_EPOCH } from '../records/wire-batches.ts';
+import { failureOf } from '../session/failures.ts';
+import type { Handler } from '../session/handler.ts';
+import { mapPartitions } from '../session/lists.ts';
+import { requireTopic } from '../session/rights.ts';
+import { partitionLog } from '../topics/topics.ts';
+import type { OffsetForLeaderEpochResponseEpochEndOffset as EndOffset } from '../wire/gen/messages.ts';
 
 /** There is one epoch, and it ends where the log does. */
 export const offsetForLeaderEpoch: Handler<'OffsetForLeaderEpoch'> = {

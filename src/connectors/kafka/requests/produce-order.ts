@@ -1,9 +1,9 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { Handler } from '../session/handler.js';
-import { AT, BATCH_HEADER_BYTES } from '../wire/batch/header.js';
-import { asBuffer } from '../wire/bytes.js';
-import { ErrorCode } from '../wire/errors.js';
-import type { ProduceRequest, ProduceResponse } from '../wire/gen/messages.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Handler } from '../session/handler.ts';
+import { AT, BATCH_HEADER_BYTES } from '../wire/batch/header.ts';
+import { asBuffer } from '../wire/bytes.ts';
+import { ErrorCode } from '../wire/errors.ts';
+import type { ProduceRequest, ProduceResponse } from '../wire/gen/messages.ts';
 
 /** Sends a connection's requests through its `ProduceGate`. One that the gate refuses closes the connection, so the client retries. */
 export function inOrder(produce: Handler<'Produce'>): Handler<'Produce'> {

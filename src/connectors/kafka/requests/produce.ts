@@ -1,23 +1,23 @@
-import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.js';
-import { checkStrictly } from '../records/strict-batch.js';
-import { failureOf, TOPIC_CODES } from '../session/failures.js';
-import type { Call, Handler } from '../session/handler.js';
-import { budgetOf, type ProduceCall } from '../session/produce-budget.js';
-import { requireTopic } from '../session/rights.js';
-import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
-import { partitionLog } from '../topics/topics.js';
-import { reportRefusedBatch } from '../tracing/refusals.js';
-import { isCompressed, setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.js';
-import { RecordError, validateInSlices, type ValidBatch } from '../wire/batch/validate.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { NO_PRODUCER, type BatchPlace, type BatchRefusal, type NewBatch } from '../../../core/batch-types.ts';
+import { checkStrictly } from '../records/strict-batch.ts';
+import { failureOf, TOPIC_CODES } from '../session/failures.ts';
+import type { Call, Handler } from '../session/handler.ts';
+import { budgetOf, type ProduceCall } from '../session/produce-budget.ts';
+import { requireTopic } from '../session/rights.ts';
+import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.ts';
+import { partitionLog } from '../topics/topics.ts';
+import { reportRefusedBatch } from '../tracing/refusals.ts';
+import { isCompressed, setLogAppendTime, setMaxTimestamp } from '../wire/batch/header.ts';
+import { RecordError, validateInSlices, type ValidBatch } from '../wire/batch/validate.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import type {
   ProduceRequest,
   ProduceRequestPartitionProduceData as PartitionData,
   ProduceResponsePartition,
-} from '../wire/gen/messages.js';
-import { appendInTransaction } from './transactions/transactional-batch.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import { quotaOf } from '../session/quota.js';
+} from '../wire/gen/messages.ts';
+import { appendInTransaction } from './transactions/transactional-batch.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
+import { quotaOf } from '../session/quota.ts';
 
 /** Earlier versions carry older record formats. They are offered all the same, because librdkafka looks for them to enable compression. */
 const FIRST_VERSION = 3;

@@ -1,16 +1,16 @@
-import type { Broker } from '../../../core/broker-api.js';
-import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
-import { registryCollection, type ConnectorResources } from '../../kit/resources/resources.js';
-import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
-import type { TopicRecord } from '../topics/topics.js';
-import { groupCollection } from './groups.js';
-import type { KafkaConfig } from '../config.js';
-import { catalogOf } from '../schema-registry/records/catalog.js';
-import { readAddress } from '../topics/addresses.js';
-import type { RecordFormat } from '../../kit/resources/partitions.js';
-import { recordAtTime } from '../records/offsets.js';
-import { KEY_TAG, keyTag, tagsOfHeaders } from '../records/tags.js';
-import { FORMAT, recordOfMessage } from '../records/translator.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import { field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.ts';
+import { registryCollection, type ConnectorResources } from '../../kit/resources/resources.ts';
+import { channelOf, PARTITIONS_MAX, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.ts';
+import type { TopicRecord } from '../topics/topics.ts';
+import { groupCollection } from './groups.ts';
+import type { KafkaConfig } from '../config.ts';
+import { catalogOf } from '../schema-registry/records/catalog.ts';
+import { readAddress } from '../topics/addresses.ts';
+import type { RecordFormat } from '../../kit/resources/partitions.ts';
+import { recordAtTime } from '../records/offsets.ts';
+import { KEY_TAG, keyTag, tagsOfHeaders } from '../records/tags.ts';
+import { FORMAT, recordOfMessage } from '../records/translator.ts';
 
 const RECORD_FORMAT: RecordFormat = {
   protocol: FORMAT,

@@ -1,5 +1,5 @@
-import { BrokerError } from '../../../core/errors.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 
 const KINDS = new Map<number, BrokerError['kind']>([
   [ErrorCode.TOPIC_ALREADY_EXISTS, 'already-exists'],

@@ -1,18 +1,18 @@
 // Samples the groups that this node coordinates, for the search for problems.
-import { mapInSteps, runInSlices, Slice, type Steps } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { AssignedPartition, ReaderSample } from '../../kit/resources/reader-samples.js';
-import type { StoredMember as ClassicMember } from '../groups/classic/member.js';
-import type { StoredMember as ConsumerMember } from '../groups/consumer/member.js';
-import type { GroupDescription, MemberDescription } from '../groups/group.js';
-import { offsetsOfGroup, type CommittedOffset } from '../groups/offsets.js';
-import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
-import { storedGroup, storedGroupIds } from '../groups/stored-groups.js';
-import type { Shared } from '../shared.js';
-import { channelOf } from '../topics/names.js';
-import { KafkaError } from '../wire/errors.js';
+import { mapInSteps, runInSlices, Slice, type Steps } from '../../../base/slices.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { AssignedPartition, ReaderSample } from '../../kit/resources/reader-samples.ts';
+import type { StoredMember as ClassicMember } from '../groups/classic/member.ts';
+import type { StoredMember as ConsumerMember } from '../groups/consumer/member.ts';
+import type { GroupDescription, MemberDescription } from '../groups/group.ts';
+import { offsetsOfGroup, type CommittedOffset } from '../groups/offsets.ts';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.ts';
+import { storedGroup, storedGroupIds } from '../groups/stored-groups.ts';
+import type { Shared } from '../shared.ts';
+import { channelOf } from '../topics/names.ts';
+import { KafkaError } from '../wire/errors.ts';
 
 type Member = AssignedPartition['member'];
 

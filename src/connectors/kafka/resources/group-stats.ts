@@ -1,10 +1,10 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import { CONSUMER, type StoredMember } from '../groups/classic/member.js';
-import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup, type CommittedOffset } from '../groups/offsets.js';
-import { GROUP_KIND, storedGroup, type GroupRecord, type StoredGroup } from '../groups/stored-groups.js';
-import { decodeAssignment } from '../wire/consumer-protocol.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { CONSUMER, type StoredMember } from '../groups/classic/member.ts';
+import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup, type CommittedOffset } from '../groups/offsets.ts';
+import { GROUP_KIND, storedGroup, type GroupRecord, type StoredGroup } from '../groups/stored-groups.ts';
+import { decodeAssignment } from '../wire/consumer-protocol.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.ts';
 
 /** What the admin API shows of a stored group. */
 export interface GroupStats {

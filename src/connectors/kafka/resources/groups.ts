@@ -1,26 +1,26 @@
 // Consumer groups and share groups as resources. Their offsets and links are read from the store, and their members' state from the coordinator.
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryView } from '../../../core/registry/types.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
 import * as v from 'valibot';
 import type {
   ReaderLock,
   ReaderOperations,
   ReaderQuery,
   ReaderState,
-} from '../../kit/resources/partitions.js';
-import type { Resource, ResourceCollection, ResourceOperations } from '../../kit/resources/resources.js';
-import { storedGroupIds } from '../groups/stored-groups.js';
-import type { Shared } from '../shared.js';
-import { groupChannelOf, requireRight } from '../session/rights.js';
-import { channelOf } from '../topics/names.js';
-import { findTopic } from '../topics/topics.js';
-import { readGroupStats, shareGroupsIn, withShareOffsets, isStored, type GroupStats } from './group-stats.js';
-import { brokerErrorOf } from './errors.js';
-import { KAFKA_RIGHTS } from '../session/declarations.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { groupConfigs } from '../groups/group-settings.js';
-import { describeWindows, sharedTopicsOf } from '../groups/share/windows.js';
-import { mapInSlices } from '../session/lists.js';
+} from '../../kit/resources/partitions.ts';
+import type { Resource, ResourceCollection, ResourceOperations } from '../../kit/resources/resources.ts';
+import { storedGroupIds } from '../groups/stored-groups.ts';
+import type { Shared } from '../shared.ts';
+import { groupChannelOf, requireRight } from '../session/rights.ts';
+import { channelOf } from '../topics/names.ts';
+import { findTopic } from '../topics/topics.ts';
+import { readGroupStats, shareGroupsIn, withShareOffsets, isStored, type GroupStats } from './group-stats.ts';
+import { brokerErrorOf } from './errors.ts';
+import { KAFKA_RIGHTS } from '../session/declarations.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { groupConfigs } from '../groups/group-settings.ts';
+import { describeWindows, sharedTopicsOf } from '../groups/share/windows.ts';
+import { mapInSlices } from '../session/lists.ts';
 
 const KIND = 'kafka-group';
 const TYPE = 'Kafka consumer group';

@@ -1,20 +1,20 @@
-import type { MetricSample } from '../../../base/duration-histogram.js';
-import { inSlices, mapInSteps, Slice } from '../../../base/slices.js';
-import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { MetricFamily } from '../../kit/connector.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { lagOf } from '../../kit/resources/partitions.js';
-import { offsetsOfGroup } from '../groups/offsets.js';
-import { storedGroup, storedGroupIds } from '../groups/stored-groups.js';
-import { channelOf } from '../topics/names.js';
-import { allTopics } from '../topics/topics.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { realTime } from '../../../base/clock.js';
-import { within } from '../../../base/within.js';
-import { mapInSlices } from '../session/lists.js';
-import { shareGroupsIn, withShareOffsets, type GroupStats } from './group-stats.js';
+import type { MetricSample } from '../../../base/duration-histogram.ts';
+import { inSlices, mapInSteps, Slice } from '../../../base/slices.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { lagOf } from '../../kit/resources/partitions.ts';
+import { offsetsOfGroup } from '../groups/offsets.ts';
+import { storedGroup, storedGroupIds } from '../groups/stored-groups.ts';
+import { channelOf } from '../topics/names.ts';
+import { allTopics } from '../topics/topics.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { realTime } from '../../../base/clock.ts';
+import { within } from '../../../base/within.ts';
+import { mapInSlices } from '../session/lists.ts';
+import { shareGroupsIn, withShareOffsets, type GroupStats } from './group-stats.ts';
 
 /** Each metric has at most this many series: those with the highest values. */
 const SERIES_MAX = 1_000;

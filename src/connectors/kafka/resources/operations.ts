@@ -1,22 +1,22 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import {
   withOperations,
   type ConnectorResources,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
-import { topicDefinition, type TopicDefinition } from '../config.js';
-import type { Shared } from '../shared.js';
-import { topicRulesOf } from '../topics/topic-config.js';
-import type { TopicConfigs } from '../topics/topic-settings.js';
-import { findTopic } from '../topics/topics.js';
-import { storedResources } from './collections.js';
-import { brokerErrorOf } from './errors.js';
-import { groupActions } from './groups.js';
-import { publishing } from './publish.js';
-import { portableWriter, readPortable } from '../records/portable.js';
-import { KAFKA_RIGHTS } from '../session/declarations.js';
-import { requireRight } from '../session/rights.js';
+} from '../../kit/resources/resources.ts';
+import { topicDefinition, type TopicDefinition } from '../config.ts';
+import type { Shared } from '../shared.ts';
+import { topicRulesOf } from '../topics/topic-config.ts';
+import type { TopicConfigs } from '../topics/topic-settings.ts';
+import { findTopic } from '../topics/topics.ts';
+import { storedResources } from './collections.ts';
+import { brokerErrorOf } from './errors.ts';
+import { groupActions } from './groups.ts';
+import { publishing } from './publish.ts';
+import { portableWriter, readPortable } from '../records/portable.ts';
+import { KAFKA_RIGHTS } from '../session/declarations.ts';
+import { requireRight } from '../session/rights.ts';
 
 /** The resources with the operations that change them. The configuration acts without a client, through `own`. */
 export function runningResources(

@@ -1,28 +1,28 @@
 // Publishing for the admin API, which stores what a producer would.
-import type { Clock } from '../../../base/clock.js';
-import { NO_PRODUCER, type NewBatch } from '../../../core/batch-types.js';
-import { BrokerError, invalidArgument } from '../../../core/errors.js';
+import type { Clock } from '../../../base/clock.ts';
+import { NO_PRODUCER, type NewBatch } from '../../../core/batch-types.ts';
+import { BrokerError, invalidArgument } from '../../../core/errors.ts';
 import {
   rejectGroups,
   type AdminMessage,
   type Preview,
   type Publish,
   type PublishRequest,
-} from '../../kit/resources/resources.js';
-import { admittedBytes } from '../records/admission.js';
-import { partitionOfKey } from '../records/partitioner.js';
-import { fromPortable } from '../records/portable.js';
-import { fromBase64 } from '../records/tags.js';
-import { FORMAT, type RecordContent } from '../records/translator.js';
-import { requireTopic } from '../session/rights.js';
-import type { Shared } from '../shared.js';
-import { channelOf, recordIdOf } from '../topics/names.js';
-import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.js';
-import { partitionLog, type Topic } from '../topics/topics.js';
-import { buildBatch } from '../wire/batch/build.js';
-import { setLogAppendTime } from '../wire/batch/header.js';
-import { brokerErrorOf } from './errors.js';
-import { KAFKA_RIGHTS } from '../session/declarations.js';
+} from '../../kit/resources/resources.ts';
+import { admittedBytes } from '../records/admission.ts';
+import { partitionOfKey } from '../records/partitioner.ts';
+import { fromPortable } from '../records/portable.ts';
+import { fromBase64 } from '../records/tags.ts';
+import { FORMAT, type RecordContent } from '../records/translator.ts';
+import { requireTopic } from '../session/rights.ts';
+import type { Shared } from '../shared.ts';
+import { channelOf, recordIdOf } from '../topics/names.ts';
+import { timestampRangeOf, topicRulesOf, type TopicRules } from '../topics/topic-config.ts';
+import { partitionLog, type Topic } from '../topics/topics.ts';
+import { buildBatch } from '../wire/batch/build.ts';
+import { setLogAppendTime } from '../wire/batch/header.ts';
+import { brokerErrorOf } from './errors.ts';
+import { KAFKA_RIGHTS } from '../session/declarations.ts';
 
 /** Records for one partition are joined into batches of up to this size. */
 const BATCH_BYTES_MAX = 256 * 1024;

@@ -1,5 +1,5 @@
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { Credentials, Logins } from '../../kit/access/logins.js';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { Credentials, Logins } from '../../kit/access/logins.ts';
 
 /** The answer to one message of the client. The last one also says who the client is. */
 export interface Step {

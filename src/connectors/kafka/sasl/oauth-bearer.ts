@@ -1,4 +1,4 @@
-import { loginFailed, unescapedName, type Checks, type Exchange } from './mechanism.js';
+import { loginFailed, unescapedName, type Checks, type Exchange } from './mechanism.ts';
 
 /** The claims of a JSON Web Token, which is not verified here. Any other token has none. */
 export function claimsOf(token: string): Readonly<Record<string, unknown>> {

@@ -1,4 +1,4 @@
-import { loginFailed, type Checks, type Exchange } from './mechanism.js';
+import { loginFailed, type Checks, type Exchange } from './mechanism.ts';
 
 /** RFC 4616. The password is that of a user, or a token, with which the user name does not count. */
 export function plain({ users }: Checks): Exchange {

@@ -1,7 +1,7 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { loginFailed, unescapedName, type Checks, type Exchange, type Step } from './mechanism.js';
-import type { Logins } from '../../kit/access/logins.js';
-import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.js';
+import { loginFailed, unescapedName, type Checks, type Exchange, type Step } from './mechanism.ts';
+import type { Logins } from '../../kit/access/logins.ts';
+import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.ts';
 
 const CLIENT_FIRST = /^([ny],(?:a=([^,]+))?,)(n=([^,]+),r=([^,]+)(?:,.*)?)$/s;
 const CLIENT_FINAL = /^(c=([^,]+),r=([^,]+)(?:,.*)?),p=([^,]+)$/s;

@@ -1,10 +1,10 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { subjectChannelOf } from '../session/rights.js';
-import { channelOf, PREFIX, topicNameProblem } from '../topics/names.js';
-import type { StoredSchema, VersionRecord } from './store/records.js';
-import type { StoredSchemas } from './store/stored-schemas.js';
-import { withoutContext } from './subject-names.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { subjectChannelOf } from '../session/rights.ts';
+import { channelOf, PREFIX, topicNameProblem } from '../topics/names.ts';
+import type { StoredSchema, VersionRecord } from './store/records.ts';
+import type { StoredSchemas } from './store/stored-schemas.ts';
+import { withoutContext } from './subject-names.ts';
 
 /** The name in access rules of what concerns all subjects: the global configuration and mode, and the choice of ids. */
 export const REGISTRY_CHANNEL = `${PREFIX}~registry` as ChannelName;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { declarationsSetting, inDev, wholeSetting } from '../../../input/schemas/settings.js';
-import { filledText, oneOf, structure, textLike, whole } from '../../../input/schemas/shapes.js';
-import { portOrDefault, type ListenerDescription } from '../../kit/descriptor.js';
+import { declarationsSetting, inDev, wholeSetting } from '../../../input/schemas/settings.ts';
+import { filledText, oneOf, structure, textLike, whole } from '../../../input/schemas/shapes.ts';
+import { portOrDefault, type ListenerDescription } from '../../kit/descriptor.ts';
 
 export const REGISTRY_LISTENER = 'schema-registry';
 export const DEFAULT_REGISTRY_PORT = 8081;

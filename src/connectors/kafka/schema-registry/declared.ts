@@ -1,17 +1,17 @@
 import { createHash } from 'node:crypto';
 import { extname } from 'node:path';
-import type { Log } from '../../../base/log.js';
-import { readTextFile } from '../../../input/files/read-file.js';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import type { SubjectDefinition } from './config.js';
-import { RegistryCode, RegistryError } from './errors.js';
-import type { SchemaType } from './schema-source.js';
-import { findVersion, parseCandidate } from './store/candidate.js';
-import { DECLARED_KIND, isLive, subjectPrefix } from './store/records.js';
-import { register, type Registration } from './store/register.js';
-import type { SchemaStore } from './store/schema-store.js';
-import { changeSettings } from './store/settings.js';
-import { checkSubject, contextOf } from './subject-names.js';
+import type { Log } from '../../../base/log.ts';
+import { readTextFile } from '../../../input/files/read-file.ts';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import type { SubjectDefinition } from './config.ts';
+import { RegistryCode, RegistryError } from './errors.ts';
+import type { SchemaType } from './schema-source.ts';
+import { findVersion, parseCandidate } from './store/candidate.ts';
+import { DECLARED_KIND, isLive, subjectPrefix } from './store/records.ts';
+import { register, type Registration } from './store/register.ts';
+import type { SchemaStore } from './store/schema-store.ts';
+import { changeSettings } from './store/settings.ts';
+import { checkSubject, contextOf } from './subject-names.ts';
 
 const TYPES: Readonly<Record<string, SchemaType>> = { '.avsc': 'AVRO', '.proto': 'PROTOBUF' };
 const REMEDY =

@@ -1,4 +1,4 @@
-import { cut } from '../../kit/refusals/excerpt.js';
+import { cut } from '../../kit/refusals/excerpt.ts';
 
 /** Confluent's error codes. The first three digits are the HTTP status. */
 export const RegistryCode = {

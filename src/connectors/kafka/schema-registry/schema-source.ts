@@ -1,5 +1,5 @@
 /** The read interface of a schema registry. The built-in registry and the client of an external one both implement it. */
-import type { SCHEMA_TYPES } from './config.js';
+import type { SCHEMA_TYPES } from './config.ts';
 
 export type SchemaType = (typeof SCHEMA_TYPES)[number];
 

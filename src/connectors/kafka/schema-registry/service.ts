@@ -1,10 +1,10 @@
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { MetricFamily } from '../../kit/connector.js';
-import type { DeclarationStep } from '../../kit/declaration-steps.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import { SCHEMA_KIND, VERSION_KIND } from './store/records.js';
-import type { SchemaStore } from './store/schema-store.js';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { MetricFamily } from '../../kit/connector.ts';
+import type { DeclarationStep } from '../../kit/declaration-steps.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import { SCHEMA_KIND, VERSION_KIND } from './store/records.ts';
+import type { SchemaStore } from './store/schema-store.ts';
 
 /** The Kafka connector's hold on the built-in registry. It imports the registry's code only when that is used. */
 export class RegistryService {
@@ -20,7 +20,7 @@ export class RegistryService {
 
   async openStore(): Promise<SchemaStore> {
     const { ownBroker, placement, strict } = this.#context;
-    const { SchemaStore } = await import('./store/schema-store.js');
+    const { SchemaStore } = await import('./store/schema-store.ts');
     this.#isUsed = true;
     return new SchemaStore(ownBroker, this.#config.maxSchemas, () => placement.current(), strict);
   }
@@ -28,7 +28,7 @@ export class RegistryService {
   async declarations(): Promise<readonly DeclarationStep[]> {
     const { subjects } = this.#config;
     if (subjects.length === 0) return [];
-    const { subjectSteps } = await import('./declared.js');
+    const { subjectSteps } = await import('./declared.ts');
     return subjectSteps(await this.openStore(), subjects, this.#context.log);
   }
 

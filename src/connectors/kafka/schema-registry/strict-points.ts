@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 const VALIDATION =
   "Confluent's `schema.validate.new.schemas`, which is on by default. `validateNewSchemas: false` in the registry's configuration turns it off";

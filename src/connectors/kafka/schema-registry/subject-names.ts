@@ -2,8 +2,8 @@
  * `:.team:orders` is the subject `orders` in the context `.team`. It is stored under that name, and a subject of the default context
  * without a prefix. In this code, a context is its prefix: `:.team:`, or the empty text for the default.
  */
-import { cut } from '../../kit/refusals/excerpt.js';
-import { RegistryCode, RegistryError } from './errors.js';
+import { cut } from '../../kit/refusals/excerpt.ts';
+import { RegistryCode, RegistryError } from './errors.ts';
 
 /** Room for a topic's name and the full name of a record. */
 const SUBJECT_CHARS_MAX = 1_000;

@@ -1,11 +1,11 @@
-import { asNumber } from '../../../input/files/scalars.js';
-import type { Table } from '../../../input/schemas/read.js';
-import { filled } from '../../kit/importer.js';
-import { NotKnown, notKnown } from '../../kit/not-known.js';
-import type { TerraformBlock, TerraformProject } from '../../kit/terraform.js';
-import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from './config.js';
-import { RegistryError } from './errors.js';
-import { absoluteSubject, checkSubject, contextOf } from './subject-names.js';
+import { asNumber } from '../../../input/files/scalars.ts';
+import type { Table } from '../../../input/schemas/read.ts';
+import { filled } from '../../kit/importer.ts';
+import { NotKnown, notKnown } from '../../kit/not-known.ts';
+import type { TerraformBlock, TerraformProject } from '../../kit/terraform.ts';
+import { COMPATIBILITY_LEVELS, SCHEMA_TYPES } from './config.ts';
+import { RegistryError } from './errors.ts';
+import { absoluteSubject, checkSubject, contextOf } from './subject-names.ts';
 
 const SCHEMA = 'confluent_schema';
 const SUBJECT_CONFIG = 'confluent_subject_config';

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
-import { ProduceGate } from './produce-gate.js';
-import { Slice } from '../../../base/slices.js';
-import type { SessionContext } from '../../kit/hosting/protocol.js';
-import { CutOff } from '../../../core/faults/cut-off.js';
-import { Login, type LoginParts } from './login.js';
-import { realTime } from '../../../base/clock.js';
-import type { Direction, Pause, Quota } from '../../kit/quotas/quota.js';
+import { ProduceGate } from './produce-gate.ts';
+import { Slice } from '../../../base/slices.ts';
+import type { SessionContext } from '../../kit/hosting/protocol.ts';
+import { CutOff } from '../../../core/faults/cut-off.ts';
+import { Login, type LoginParts } from './login.ts';
+import { realTime } from '../../../base/clock.ts';
+import type { Direction, Pause, Quota } from '../../kit/quotas/quota.ts';
 
 let connectionCount = 0;
 

@@ -6,12 +6,12 @@ import {
   nothing,
   type Needs,
   type Right,
-} from '../../kit/access/declarations.js';
-import { administrator } from '../../kit/access/administrator.js';
-import { cut } from '../../kit/refusals/excerpt.js';
-import { channelOf } from '../topics/names.js';
-import type { ApiName } from '../wire/schema.js';
-import { CLUSTER_CHANNEL, groupChannelOf, transactionChannelOf, type RequestRights } from './rights.js';
+} from '../../kit/access/declarations.ts';
+import { administrator } from '../../kit/access/administrator.ts';
+import { cut } from '../../kit/refusals/excerpt.ts';
+import { channelOf } from '../topics/names.ts';
+import type { ApiName } from '../wire/schema.ts';
+import { CLUSTER_CHANNEL, groupChannelOf, transactionChannelOf, type RequestRights } from './rights.ts';
 
 /** No resource has a longer name, and the rules keep the names that they have been asked about. */
 const NAME_CHARS_MAX = 4096;

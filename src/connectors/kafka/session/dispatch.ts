@@ -1,4 +1,4 @@
-import type { Shared } from '../shared.js';
+import type { Shared } from '../shared.ts';
 import {
   APIS,
   decodeRequest,
@@ -10,14 +10,14 @@ import {
   type ApiName,
   type Requests,
   type Responses,
-} from '../wire/codec.js';
-import { ErrorCode, KafkaError, MalformedRequest } from '../wire/errors.js';
-import type { ProduceOutline } from '../wire/oversized-produce.js';
-import { readProduce, writeProduce } from '../wire/produce-codec.js';
-import type { Connection } from './connection.js';
-import type { Handler, Handlers, OpenHandler } from './handler.js';
-import { KAFKA_RIGHTS } from './declarations.js';
-import { warnUnsupported } from './unsupported.js';
+} from '../wire/codec.ts';
+import { ErrorCode, KafkaError, MalformedRequest } from '../wire/errors.ts';
+import type { ProduceOutline } from '../wire/oversized-produce.ts';
+import { readProduce, writeProduce } from '../wire/produce-codec.ts';
+import type { Connection } from './connection.ts';
+import type { Handler, Handlers, OpenHandler } from './handler.ts';
+import { KAFKA_RIGHTS } from './declarations.ts';
+import { warnUnsupported } from './unsupported.ts';
 
 /** The size of any request but Produce. Some of them wait for minutes, outside the budget for incoming requests. */
 const OTHER_REQUEST_BYTES_MAX = 16 * 2 ** 20;

@@ -1,8 +1,8 @@
-import { AccessDenied } from '../../../core/access/resource.js';
-import { BrokerError, kindForClient } from '../../../core/errors.js';
-import { chosenError, dropsConnection } from '../../../core/ports/faults.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { OpenCall } from './handler.js';
+import { AccessDenied } from '../../../core/access/resource.ts';
+import { BrokerError, kindForClient } from '../../../core/errors.ts';
+import { chosenError, dropsConnection } from '../../../core/ports/faults.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { OpenCall } from './handler.ts';
 
 /** A message may quote the client's input, and a response cannot hold a string of any length. */
 const MESSAGE_CHARS_MAX = 1_000;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { BodyBudget } from '../../../base/body-budget.js';
-import { ManualClock } from '../../../base/clock.js';
-import { APIS, encodeRequest } from '../wire/codec.js';
-import { MalformedRequest } from '../wire/errors.js';
-import { FrameReader } from './frames.js';
+import { BodyBudget } from '../../../base/body-budget.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { APIS, encodeRequest } from '../wire/codec.ts';
+import { MalformedRequest } from '../wire/errors.ts';
+import { FrameReader } from './frames.ts';
 
 it.each([1, 3, 4095, 5000])(
   'cuts requests that arrive in pieces of %i bytes, and returns their budget',

@@ -1,8 +1,8 @@
-import type { BodyClaim } from '../../../base/body-budget.js';
-import { REQUEST_BYTES_MAX } from '../config.js';
-import { SIZE_PREFIX_BYTES } from '../wire/codec.js';
-import { MalformedRequest } from '../wire/errors.js';
-import { OversizedProduce, type ProduceOutline } from '../wire/oversized-produce.js';
+import type { BodyClaim } from '../../../base/body-budget.ts';
+import { REQUEST_BYTES_MAX } from '../config.ts';
+import { SIZE_PREFIX_BYTES } from '../wire/codec.ts';
+import { MalformedRequest } from '../wire/errors.ts';
+import { OversizedProduce, type ProduceOutline } from '../wire/oversized-produce.ts';
 
 /** Smaller chunks are joined, because each one costs far more memory than the budget counts for a few bytes. */
 const CHUNK_BYTES_MIN = 4096;

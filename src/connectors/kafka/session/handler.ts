@@ -1,8 +1,8 @@
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Shared } from '../shared.js';
-import type { ApiName, Requests, Responses } from '../wire/codec.js';
-import type { Connection } from './connection.js';
-import type { RequestRights } from './rights.js';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { Shared } from '../shared.ts';
+import type { ApiName, Requests, Responses } from '../wire/codec.ts';
+import type { Connection } from './connection.ts';
+import type { RequestRights } from './rights.ts';
 
 export interface OpenCall {
   readonly version: number;

@@ -1,5 +1,5 @@
-import { Slice } from '../../../base/slices.js';
-import { BrokerError } from '../../../core/errors.js';
+import { Slice } from '../../../base/slices.ts';
+import { BrokerError } from '../../../core/errors.ts';
 
 /** The items of a request that are worked on at once. */
 const ITEMS_AT_ONCE = 100;

@@ -1,20 +1,20 @@
-import { realTime } from '../../../base/clock.js';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { SessionContext } from '../../kit/hosting/protocol.js';
-import { cut } from '../../kit/refusals/excerpt.js';
-import { loginFailed, wrongCredentials, type Checks, type Exchange } from '../sasl/mechanism.js';
-import { claimsOf, oauthBearer } from '../sasl/oauth-bearer.js';
-import { plain } from '../sasl/plain.js';
-import { scram } from '../sasl/scram.js';
-import { ErrorCode, KafkaError, MalformedRequest, quoted } from '../wire/errors.js';
-import { NO_LOGINS, type Logins } from '../../kit/access/logins.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
-import type { Authorizer } from '../access/authorizer.js';
-import { ClientAccess } from '../access/client-access.js';
-import type { KafkaConfig } from '../config.js';
-import { listenersOf } from '../network/listeners.js';
+import { realTime } from '../../../base/clock.ts';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { SessionContext } from '../../kit/hosting/protocol.ts';
+import { cut } from '../../kit/refusals/excerpt.ts';
+import { loginFailed, wrongCredentials, type Checks, type Exchange } from '../sasl/mechanism.ts';
+import { claimsOf, oauthBearer } from '../sasl/oauth-bearer.ts';
+import { plain } from '../sasl/plain.ts';
+import { scram } from '../sasl/scram.ts';
+import { ErrorCode, KafkaError, MalformedRequest, quoted } from '../wire/errors.ts';
+import { NO_LOGINS, type Logins } from '../../kit/access/logins.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import type { Authorizer } from '../access/authorizer.ts';
+import { ClientAccess } from '../access/client-access.ts';
+import type { KafkaConfig } from '../config.ts';
+import { listenersOf } from '../network/listeners.ts';
 
 export const MECHANISMS = new Map<string, (checks: Checks) => Exchange>([
   ['PLAIN', plain],

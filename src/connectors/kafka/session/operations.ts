@@ -1,14 +1,14 @@
 /** The "authorized operations" of a response, which have one bit for each operation of Kafka's ACLs. */
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Right } from '../../kit/access/declarations.js';
-import type { NamedResource } from '../../kit/access/stored-access.js';
-import { CLUSTER, operationCode } from '../access/acl.js';
-import type { Operation } from '../access/config.js';
-import { channelOf } from '../topics/names.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { OpenCall } from './handler.js';
-import { CLUSTER_CHANNEL, groupChannelOf } from './rights.js';
-import type { Failure } from './failures.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Right } from '../../kit/access/declarations.ts';
+import type { NamedResource } from '../../kit/access/stored-access.ts';
+import { CLUSTER, operationCode } from '../access/acl.ts';
+import type { Operation } from '../access/config.ts';
+import { channelOf } from '../topics/names.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { OpenCall } from './handler.ts';
+import { CLUSTER_CHANNEL, groupChannelOf } from './rights.ts';
+import type { Failure } from './failures.ts';
 
 /** The right that each operation needs if no ACL decides. */
 type Rights = Partial<Record<Operation, Right | 'none'>>;

@@ -1,6 +1,6 @@
-import { MalformedRequest } from '../wire/errors.js';
-import type { ProduceRequest } from '../wire/gen/messages.js';
-import type { Call } from './handler.js';
+import { MalformedRequest } from '../wire/errors.ts';
+import type { ProduceRequest } from '../wire/gen/messages.ts';
+import type { Call } from './handler.ts';
 
 /** These bound the work and the response of one Produce request. */
 const BATCHES_MAX = 20_000;

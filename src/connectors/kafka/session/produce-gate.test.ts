@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Slice } from '../../../base/slices.js';
-import { deferred } from '../../../base/deferred.js';
-import { nextTurn } from '../../../base/turn.js';
-import { ProduceGate } from './produce-gate.js';
-import { quietTurns } from '../../../../test/support/harness/turns.js';
+import { Slice } from '../../../base/slices.ts';
+import { deferred } from '../../../base/deferred.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { ProduceGate } from './produce-gate.ts';
+import { quietTurns } from '../../../../test/support/harness/turns.ts';
 
 function rig() {
   const gate = new ProduceGate(new Slice());

@@ -1,5 +1,5 @@
-import { deferred } from '../../../base/deferred.js';
-import type { Slice } from '../../../base/slices.js';
+import { deferred } from '../../../base/deferred.ts';
+import type { Slice } from '../../../base/slices.ts';
 
 /**
  * Starts the Produce requests of one connection in order, and holds them back in three cases:

@@ -1,5 +1,5 @@
-import type { Direction, Quota } from '../../kit/quotas/quota.js';
-import type { Call } from './handler.js';
+import type { Direction, Quota } from '../../kit/quotas/quota.ts';
+import type { Call } from './handler.ts';
 
 /** For the users and client ids in quotas. */
 export const QUOTA_NAME_CHARS_MAX = 384;

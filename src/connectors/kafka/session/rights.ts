@@ -1,10 +1,10 @@
-import { AccessDenied, ANY_ACCESS } from '../../../core/access/resource.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { channelOf, encodeId, PREFIX } from '../topics/names.js';
-import { findTopic, findTopicById, requireNotInternal, unknownTopic, type Topic } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { requireNeeds, type Declaration, type Needs } from '../../kit/access/declarations.js';
+import { AccessDenied, ANY_ACCESS } from '../../../core/access/resource.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { channelOf, encodeId, PREFIX } from '../topics/names.ts';
+import { findTopic, findTopicById, requireNotInternal, unknownTopic, type Topic } from '../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { requireNeeds, type Declaration, type Needs } from '../../kit/access/declarations.ts';
 
 /** No topic has this name, so in practice only a rule for all of `kafka.` covers it. */
 export const CLUSTER_CHANNEL = `${PREFIX}~cluster` as ChannelName;

@@ -1,6 +1,6 @@
-import type { Log } from '../../../base/log.js';
-import { quoted } from '../wire/errors.js';
-import type { Connection } from './connection.js';
+import type { Log } from '../../../base/log.ts';
+import { quoted } from '../wire/errors.ts';
+import type { Connection } from './connection.ts';
 
 /** Clients choose what they ask for, so only this many features are logged. */
 const LOGGED_MAX = 100;

@@ -1,19 +1,19 @@
 // What ShareFetch and ShareAcknowledge have in common.
-import type { WindowOutcome, WindowRefusal, WindowSettlement } from '../../../core/window-types.js';
-import { groupSetting } from '../groups/group-settings.js';
-import { GROUP_LIMITS } from '../groups/limits.js';
-import { failureOf, type Failure } from '../session/failures.js';
-import type { Call } from '../session/handler.js';
-import { mapInSlices } from '../session/lists.js';
-import { requireTopicById } from '../session/rights.js';
-import { partitionLog } from '../topics/topics.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
+import type { WindowOutcome, WindowRefusal, WindowSettlement } from '../../../core/window-types.ts';
+import { groupSetting } from '../groups/group-settings.ts';
+import { GROUP_LIMITS } from '../groups/limits.ts';
+import { failureOf, type Failure } from '../session/failures.ts';
+import type { Call } from '../session/handler.ts';
+import { mapInSlices } from '../session/lists.ts';
+import { requireTopicById } from '../session/rights.ts';
+import { partitionLog } from '../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import type {
   ShareAcknowledgeRequest,
   ShareAcknowledgeRequestAcknowledgementBatch,
-} from '../wire/gen/messages.js';
-import type { SessionName } from './sessions.js';
-import type { ResponseDeadline } from './response-deadline.js';
+} from '../wire/gen/messages.ts';
+import type { SessionName } from './sessions.ts';
+import type { ResponseDeadline } from './response-deadline.ts';
 
 /** By Kafka's acknowledge type. */
 const OUTCOMES: readonly WindowOutcome[] = ['skip', 'accept', 'release', 'reject', 'renew'];

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { WindowRelease } from '../../../core/window-types.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { WindowRelease } from '../../../core/window-types.ts';
 
 /** A member that keeps replacing its session leaves one with each. */
 export const ABANDONED_FETCHES_MAX = 100;

@@ -1,6 +1,6 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.js';
-import type { Call } from '../session/handler.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
+import type { Call } from '../session/handler.ts';
 
 /** How long franz-go waits for a response, beyond a fetch's `maxWaitMs`. Other clients wait for as long as a call waits for a leader. */
 const FRANZ_GO_WAITS_MS = { ShareFetch: 5_000, ShareAcknowledge: 10_000 } as const;

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { json } from '../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../core/ports/services.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { json } from '../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../core/ports/services.ts';
 
 /** How long one question waits. `SessionFinder` repeats it. */
 const SHARED_LOGS_WAIT_MS = 500;

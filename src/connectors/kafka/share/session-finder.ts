@@ -1,10 +1,10 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { ClusterNodes, PartitionedNode } from '../../kit/cluster-nodes.js';
-import { pause } from '../../kit/delivery/pause.js';
-import type { Connection } from '../session/connection.js';
-import { SHARED_LOGS, type ClientName } from './services.js';
-import type { ShareSessions } from './sessions.js';
-import type { ServingNodes } from '../network/brokers.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { ClusterNodes, PartitionedNode } from '../../kit/cluster-nodes.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import type { Connection } from '../session/connection.ts';
+import { SHARED_LOGS, type ClientName } from './services.ts';
+import type { ShareSessions } from './sessions.ts';
+import type { ServingNodes } from '../network/brokers.ts';
 
 /**
  * A node that has not answered is asked again, because questions are lost while a node moves to another NATS server. Until it has left the

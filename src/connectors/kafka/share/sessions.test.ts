@@ -1,8 +1,8 @@
 import { Socket } from 'node:net';
 import { expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import type { WindowRelease, WindowSettleRequest } from '../../../core/window-types.js';
-import { ShareSessions } from './sessions.js';
+import { channelName } from '../../../core/channel-name.ts';
+import type { WindowRelease, WindowSettleRequest } from '../../../core/window-types.ts';
+import { ShareSessions } from './sessions.ts';
 
 it("does not count an earlier session's unanswered fetch when the member's next session ends", async () => {
   const releases: WindowRelease[] = [];

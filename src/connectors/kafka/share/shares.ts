@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { LeaseCalls } from '../../../core/ports/lease-calls.js';
-import { LOG_WINDOWS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.js';
-import type { WindowDescription, WindowName } from '../../../core/window-types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { notOfType } from '../groups/group.js';
-import { requireGroupId } from '../groups/limits.js';
-import type { GroupOperations } from '../groups/operations.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { ShareSessions } from './sessions.js';
-import { SessionFinder } from './session-finder.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LeaseCalls } from '../../../core/ports/lease-calls.ts';
+import { LOG_WINDOWS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.ts';
+import type { WindowDescription, WindowName } from '../../../core/window-types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { notOfType } from '../groups/group.ts';
+import { requireGroupId } from '../groups/limits.ts';
+import type { GroupOperations } from '../groups/operations.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { ShareSessions } from './sessions.ts';
+import { SessionFinder } from './session-finder.ts';
 
 /** What the share requests of one node have in common. */
 export class Shares {

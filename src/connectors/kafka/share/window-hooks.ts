@@ -1,25 +1,25 @@
 // Gives the core a share group's settings, and builds its dead letters as KIP-1191 describes them.
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { BatchContent, OutgoingMessage, WindowHooks } from '../../../core/message.js';
-import type { DeadLetterTarget } from '../../../core/window-types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { BatchContent, OutgoingMessage, WindowHooks } from '../../../core/message.ts';
+import type { DeadLetterTarget } from '../../../core/window-types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import {
   DEAD_LETTER_COPIES,
   DEAD_LETTER_TOPIC,
   groupSetting,
   type SettingSources,
-} from '../groups/group-settings.js';
-import { messageOfRecord, recordOfMessage } from '../records/translator.js';
-import { channelOf, recordIdOf, topicOfChannel } from '../topics/names.js';
-import { findTopic } from '../topics/topics.js';
-import { readBatchHeader } from '../wire/batch/header.js';
-import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
-import type { RecordTraces } from '../tracing/record-traces.js';
-import type { LogFields } from '../../../base/log.js';
-import { nameOf } from '../../../core/access/principal.js';
-import type { Authorizer } from '../access/authorizer.js';
-import { mayCopyFrom } from '../access/copy-rights.js';
-import { deadLetterOwners } from '../groups/dead-letter-owners.js';
+} from '../groups/group-settings.ts';
+import { messageOfRecord, recordOfMessage } from '../records/translator.ts';
+import { channelOf, recordIdOf, topicOfChannel } from '../topics/names.ts';
+import { findTopic } from '../topics/topics.ts';
+import { readBatchHeader } from '../wire/batch/header.ts';
+import { readRecords, type KafkaRecord } from '../wire/batch/records.ts';
+import type { RecordTraces } from '../tracing/record-traces.ts';
+import type { LogFields } from '../../../base/log.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import type { Authorizer } from '../access/authorizer.ts';
+import { mayCopyFrom } from '../access/copy-rights.ts';
+import { deadLetterOwners } from '../groups/dead-letter-owners.ts';
 
 const TOPIC_PREFIX = 'dlq.';
 const TOPIC_SWITCH = 'errors.deadletterqueue.group.enable';

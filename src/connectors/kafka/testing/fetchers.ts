@@ -1,11 +1,11 @@
-import type { Clock } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { ConsumerQuery, SeenConsumer } from '../../../core/ports/consumers.js';
-import type { GroupDescription, MemberDescription } from '../groups/group.js';
-import type { Connection } from '../session/connection.js';
-import { channelOf } from '../topics/names.js';
-import { resourceOf } from '../tracing/record-events.js';
-import type { GroupCoordinator } from '../groups/coordinator.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { ConsumerQuery, SeenConsumer } from '../../../core/ports/consumers.ts';
+import type { GroupDescription, MemberDescription } from '../groups/group.ts';
+import type { Connection } from '../session/connection.ts';
+import { channelOf } from '../topics/names.ts';
+import { resourceOf } from '../tracing/record-events.ts';
+import type { GroupCoordinator } from '../groups/coordinator.ts';
 
 interface Fetch {
   readonly clientId: string;

@@ -1,26 +1,26 @@
-import { NO_PRODUCER, type BatchPlace, type NewBatch } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { FaultSubject } from '../../../core/faults/fault-reports.js';
-import type { Faults } from '../../../core/faults/faults.js';
+import { NO_PRODUCER, type BatchPlace, type NewBatch } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { FaultSubject } from '../../../core/faults/fault-reports.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
 import {
   chosenError,
   InjectedFault,
   type CallFaultKind,
   type FaultKind,
-} from '../../../core/ports/faults.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { NewOffset } from '../groups/offsets.js';
-import type { GroupOperations } from '../groups/operations.js';
-import type { Call } from '../session/handler.js';
-import { channelOf } from '../topics/names.js';
-import { recordsIn, resourceOf, TRACED_LIMITS, type RecordEvents } from '../tracing/record-events.js';
-import type { Fetched } from '../tracing/record-traces.js';
-import { recordsOf, type TracedRecord } from '../tracing/traced-records.js';
-import { buildBatch } from '../wire/batch/build.js';
-import { readRecords } from '../wire/batch/records.js';
-import { ErrorCode } from '../wire/errors.js';
-import { realTime } from '../../../base/clock.js';
-import { Fetchers } from './fetchers.js';
+} from '../../../core/ports/faults.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { NewOffset } from '../groups/offsets.ts';
+import type { GroupOperations } from '../groups/operations.ts';
+import type { Call } from '../session/handler.ts';
+import { channelOf } from '../topics/names.ts';
+import { recordsIn, resourceOf, TRACED_LIMITS, type RecordEvents } from '../tracing/record-events.ts';
+import type { Fetched } from '../tracing/record-traces.ts';
+import { recordsOf, type TracedRecord } from '../tracing/traced-records.ts';
+import { buildBatch } from '../wire/batch/build.ts';
+import { readRecords } from '../wire/batch/records.ts';
+import { ErrorCode } from '../wire/errors.ts';
+import { realTime } from '../../../base/clock.ts';
+import { Fetchers } from './fetchers.ts';
 
 /** The kinds that topics take besides the faults on calls. */
 export const TOPIC_FAULT_KINDS: readonly FaultKind[] = ['duplicate', 'rebalance'];

@@ -1,20 +1,20 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { GroupCoordinator } from '../groups/coordinator.js';
-import { topicsOf } from '../groups/group.js';
-import { OFFSETS_KIND, type NewOffset } from '../groups/offsets.js';
-import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.js';
-import { allTopics, type Topic, findTopicById, type Topics } from '../topics/topics.js';
-import type { Connection } from '../session/connection.js';
-import type { SavedResources } from '../../kit/connector.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { CutOff } from '../../../core/faults/cut-off.js';
-import { realTime } from '../../../base/clock.js';
-import { nextTurn } from '../../../base/turn.js';
-import { RESET_POINTS } from '../../kit/strict-points.js';
-import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.js';
-import { DEAD_LETTER_TOPIC, GROUP_CONFIG_KIND, groupSetting } from '../groups/group-settings.js';
-import { DEAD_LETTER_OWNERS_KIND } from '../groups/dead-letter-owners.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { GroupCoordinator } from '../groups/coordinator.ts';
+import { topicsOf } from '../groups/group.ts';
+import { OFFSETS_KIND, type NewOffset } from '../groups/offsets.ts';
+import { channelOf, PREFIX, TOPIC_KIND, topicOfChannel } from '../topics/names.ts';
+import { allTopics, type Topic, findTopicById, type Topics } from '../topics/topics.ts';
+import type { Connection } from '../session/connection.ts';
+import type { SavedResources } from '../../kit/connector.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { CutOff } from '../../../core/faults/cut-off.ts';
+import { realTime } from '../../../base/clock.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { RESET_POINTS } from '../../kit/strict-points.ts';
+import { GROUP_KIND, MEMBER_KIND } from '../groups/stored-groups.ts';
+import { DEAD_LETTER_TOPIC, GROUP_CONFIG_KIND, groupSetting } from '../groups/group-settings.ts';
+import { DEAD_LETTER_OWNERS_KIND } from '../groups/dead-letter-owners.ts';
 
 const GROUP_SETTING_KINDS = [GROUP_CONFIG_KIND, DEAD_LETTER_OWNERS_KIND];
 

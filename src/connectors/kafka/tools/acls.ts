@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util';
-import { aclsOf, ANY_ACL, CLUSTER, namesOf, operationNamed, type ShownAcl } from '../access/acl.js';
-import type { AclDefinition, Operation, ResourceType } from '../access/config.js';
-import type { ToolClient } from './client.js';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.js';
+import { aclsOf, ANY_ACL, CLUSTER, namesOf, operationNamed, type ShownAcl } from '../access/acl.ts';
+import type { AclDefinition, Operation, ResourceType } from '../access/config.ts';
+import type { ToolClient } from './client.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,

@@ -9,8 +9,8 @@ import {
   type ApiName,
   type Requests,
   type Responses,
-} from '../wire/codec.js';
-import type { Complete, Sparse } from '../wire/schema.js';
+} from '../wire/codec.ts';
+import type { Complete, Sparse } from '../wire/schema.ts';
 
 const RETRY_MS = 200;
 

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { SCRAM_ITERATIONS } from '../../kit/access/secrets.js';
-import type { ToolClient } from './client.js';
-import { SALT_BYTES, saltedPasswordOf, SCRAM_HASHES } from './login.js';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.js';
+import { SCRAM_ITERATIONS } from '../../kit/access/secrets.ts';
+import type { ToolClient } from './client.ts';
+import { SALT_BYTES, saltedPasswordOf, SCRAM_HASHES } from './login.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,

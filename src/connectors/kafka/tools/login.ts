@@ -1,10 +1,10 @@
 /** The SASL login that a file of client properties asks for. */
 import { pbkdf2Sync, randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.js';
-import { jaasOptions } from '../images/jaas.js';
-import type { ToolClient } from './client.js';
-import { check } from './options.js';
+import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.ts';
+import { jaasOptions } from '../images/jaas.ts';
+import type { ToolClient } from './client.ts';
+import { check } from './options.ts';
 
 export const SCRAM_HASHES: ReadonlyMap<string, ScramHash> = new Map([
   ['SCRAM-SHA-256', 'sha256'],

@@ -1,6 +1,6 @@
 /** What the stand-ins for Kafka's commands share. */
-import { errorName } from '../wire/errors.js';
-import type { ToolClient } from './client.js';
+import { errorName } from '../wire/errors.ts';
+import type { ToolClient } from './client.ts';
 
 export const TEXT = { type: 'string' } as const;
 export const TEXTS = { type: 'string', multiple: true } as const;

@@ -1,13 +1,13 @@
 // Small stand-ins for the Kafka commands that compose files run in health checks and init containers. Only the dev image has them.
 import { basename } from 'node:path';
 import { parseArgs } from 'node:util';
-import { APIS } from '../wire/codec.js';
-import { kafkaAcls } from './acls.js';
-import { ToolClient } from './client.js';
-import { kafkaConfigs } from './configs.js';
-import { logIn, readLogin } from './login.js';
-import { CONNECTION, type ToolContext } from './options.js';
-import { kafkaTopics } from './topics.js';
+import { APIS } from '../wire/codec.ts';
+import { kafkaAcls } from './acls.ts';
+import { ToolClient } from './client.ts';
+import { kafkaConfigs } from './configs.ts';
+import { logIn, readLogin } from './login.ts';
+import { CONNECTION, type ToolContext } from './options.ts';
+import { kafkaTopics } from './topics.ts';
 
 /** How long a command waits for the broker and its answers, as in Kafka's tools. */
 const WAIT_MS = 60_000;

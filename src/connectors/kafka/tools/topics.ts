@@ -1,8 +1,8 @@
 import { parseArgs } from 'node:util';
-import { ErrorCode } from '../wire/errors.js';
-import type { ToolClient } from './client.js';
-import { ownConfigs } from './configs.js';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.js';
+import { ErrorCode } from '../wire/errors.ts';
+import type { ToolClient } from './client.ts';
+import { ownConfigs } from './configs.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,

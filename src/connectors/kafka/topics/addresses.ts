@@ -1,7 +1,7 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ChannelAddress } from '../../kit/resources/addresses.js';
-import { channelOf, PREFIX, TOPIC_KIND, topicNameProblem, topicOfChannel } from './names.js';
-import type { TopicRecord } from './topics.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ChannelAddress } from '../../kit/resources/addresses.ts';
+import { channelOf, PREFIX, TOPIC_KIND, topicNameProblem, topicOfChannel } from './names.ts';
+import type { TopicRecord } from './topics.ts';
 
 /** Reads the name of a partition, and that of a topic which ends with a dot. */
 export function readAddress(registry: RegistryView, text: string): ChannelAddress | undefined {

@@ -1,12 +1,12 @@
-import type { KafkaConfig } from '../config.js';
-import type { DescribedListener } from '../network/described-listener.js';
+import type { KafkaConfig } from '../config.ts';
+import type { DescribedListener } from '../network/described-listener.ts';
 import {
   defaultOf,
   TOPIC_SETTINGS,
   TOPIC_TABLE,
   type SettingType,
   type TopicConfigs,
-} from './topic-settings.js';
+} from './topic-settings.ts';
 
 /** Kafka's numbers for where a value comes from, and for its type. */
 const FROM_OWNER = { topic: 1, group: 8 };

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import { unescape } from 'node:querystring';
-import type { NamedResource } from '../../kit/access/stored-access.js';
+import type { NamedResource } from '../../kit/access/stored-access.ts';
 
 export const PREFIX = 'kafka.';
 /** The registry kind of topics, by name. `subscribeToWholeLog` derives it from the batch format. */

@@ -1,14 +1,14 @@
-import { tryJson } from '../../../input/files/json.js';
-import { asNumber, asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { filled } from '../../kit/importer.js';
-import { notKnown } from '../../kit/not-known.js';
-import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';
-import { ACCESS_TYPES, importAcls, importQuotas } from '../access/terraform.js';
-import { importSubjects, REGISTRY_TYPES } from '../schema-registry/terraform.js';
-import { KafkaError } from '../wire/errors.js';
-import { PARTITIONS_MAX, topicNameProblem } from './names.js';
-import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
+import { tryJson } from '../../../input/files/json.ts';
+import { asNumber, asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { filled } from '../../kit/importer.ts';
+import { notKnown } from '../../kit/not-known.ts';
+import type { TerraformMapping, TerraformResource } from '../../kit/terraform.ts';
+import { ACCESS_TYPES, importAcls, importQuotas } from '../access/terraform.ts';
+import { importSubjects, REGISTRY_TYPES } from '../schema-registry/terraform.ts';
+import { KafkaError } from '../wire/errors.ts';
+import { PARTITIONS_MAX, topicNameProblem } from './names.ts';
+import { checkedConfigs, type TopicConfigs } from './topic-settings.ts';
 
 /** The arguments of each provider's topic, and its default number of partitions. */
 const TOPICS: Readonly<

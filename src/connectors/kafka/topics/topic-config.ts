@@ -1,7 +1,7 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { LogSettings } from '../../../core/log-types.js';
-import type { KafkaConfig } from '../config.js';
-import { defaultOf, itemsOf, type TopicConfigs } from './topic-settings.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { LogSettings } from '../../../core/log-types.ts';
+import type { KafkaConfig } from '../config.ts';
+import { defaultOf, itemsOf, type TopicConfigs } from './topic-settings.ts';
 
 export type { TopicConfigs };
 

@@ -1,6 +1,6 @@
-import { closestName } from '../../../input/files/suggest.js';
-import type { KafkaConfig } from '../config.js';
-import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
+import { closestName } from '../../../input/files/suggest.ts';
+import type { KafkaConfig } from '../config.ts';
+import { ErrorCode, KafkaError, quoted } from '../wire/errors.ts';
 
 /** The settings that a topic overrides, by Kafka's names. */
 export type TopicConfigs = Readonly<Record<string, string>>;

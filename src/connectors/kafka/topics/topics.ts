@@ -1,19 +1,19 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { IdSource } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { BATCH_LOGS, featuresInUse, useStoreFeature } from '../../../core/ports/store-features.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { Change, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
-import type { KafkaConfig } from '../config.js';
-import { FORMAT } from '../records/translator.js';
-import { ErrorCode, KafkaError, quoted } from '../wire/errors.js';
-import { channelOf, INTERNAL_TOPICS, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.js';
-import { topicRulesOf } from './topic-config.js';
-import { checkedConfigs, type TopicConfigs } from './topic-settings.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { BATCH_LOGS, featuresInUse, useStoreFeature } from '../../../core/ports/store-features.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { Change, RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
+import type { KafkaConfig } from '../config.ts';
+import { FORMAT } from '../records/translator.ts';
+import { ErrorCode, KafkaError, quoted } from '../wire/errors.ts';
+import { channelOf, INTERNAL_TOPICS, PARTITIONS_MAX, TOPIC_KIND, topicNameProblem } from './names.ts';
+import { topicRulesOf } from './topic-config.ts';
+import { checkedConfigs, type TopicConfigs } from './topic-settings.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
 
 /** A topic's entry in the registry. */
 export interface TopicRecord {

@@ -1,5 +1,5 @@
-import type { GroupCoordinator } from '../groups/coordinator.js';
-import { committedOffset, offsetKeyOf, type NewOffset } from '../groups/offsets.js';
+import type { GroupCoordinator } from '../groups/coordinator.ts';
+import { committedOffset, offsetKeyOf, type NewOffset } from '../groups/offsets.ts';
 
 /** The pairs of a group and a partition that are remembered. The oldest goes first. */
 const READERS_MAX = 100_000;

@@ -1,14 +1,14 @@
-import type { DropReason } from '../../../core/drop-reasons.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { BatchPlace, BatchPage, NewBatch, StoredBatch } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { newEvent, type EventDetails, type PlainEventKind } from '../../../core/ports/observer.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { channelOf, topicOfChannel } from '../topics/names.js';
-import type { EndReason, TransactionEnd } from '../transactions/transaction.js';
-import { pageAt, recordsOf, visibleBatchesOf, type TracedRecord } from './traced-records.js';
-import { firstIndexWhere } from '../../../base/binary-search.js';
+import type { DropReason } from '../../../core/drop-reasons.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { BatchPlace, BatchPage, NewBatch, StoredBatch } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { newEvent, type EventDetails, type PlainEventKind } from '../../../core/ports/observer.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { channelOf, topicOfChannel } from '../topics/names.ts';
+import type { EndReason, TransactionEnd } from '../transactions/transaction.ts';
+import { pageAt, recordsOf, visibleBatchesOf, type TracedRecord } from './traced-records.ts';
+import { firstIndexWhere } from '../../../base/binary-search.ts';
 
 /** The limits for one batch, one partition of a Fetch, one commit and one transaction. An event without an id stands for the rest. */
 export const TRACED_LIMITS = { records: 10_000, pagesRead: 256 } as const;

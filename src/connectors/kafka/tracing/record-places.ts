@@ -1,8 +1,8 @@
-import type { BatchLogs, BatchPage } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { channelOf, recordIdOf } from '../topics/names.js';
-import type { Topic } from '../topics/topics.js';
-import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.js';
+import type { BatchLogs, BatchPage } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { channelOf, recordIdOf } from '../topics/names.ts';
+import type { Topic } from '../topics/topics.ts';
+import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.ts';
 
 /** The pages that one call reads. */
 const PAGES_MAX = 256;

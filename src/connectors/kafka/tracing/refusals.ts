@@ -1,17 +1,17 @@
-import { AccessDenied } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import { keysOf } from '../../kit/refusals/nearest-name.js';
-import type { RefusedSend } from '../../kit/refusals/refused-sends.js';
-import type { Connection } from '../session/connection.js';
-import type { Call } from '../session/handler.js';
-import { channelOf, TOPIC_KIND } from '../topics/names.js';
-import { findTopic } from '../topics/topics.js';
-import { hasValidCrc, readBatchHeader, splitBatches } from '../wire/batch/header.js';
-import { readRecords } from '../wire/batch/records.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { TRACED_LIMITS } from './record-events.js';
-import { contentOfRecord } from './traced-records.js';
+import { AccessDenied } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import { keysOf } from '../../kit/refusals/nearest-name.ts';
+import type { RefusedSend } from '../../kit/refusals/refused-sends.ts';
+import type { Connection } from '../session/connection.ts';
+import type { Call } from '../session/handler.ts';
+import { channelOf, TOPIC_KIND } from '../topics/names.ts';
+import { findTopic } from '../topics/topics.ts';
+import { hasValidCrc, readBatchHeader, splitBatches } from '../wire/batch/header.ts';
+import { readRecords } from '../wire/batch/records.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { TRACED_LIMITS } from './record-events.ts';
+import { contentOfRecord } from './traced-records.ts';
 
 /** A refused batch that expands beyond this has events without content. */
 const DECOMPRESSED_BYTES_MAX = 16 * 2 ** 20;

@@ -1,6 +1,6 @@
 // The events of a share group's windows, in Kafka's words.
-import type { WindowEvent } from '../../../core/window-types.js';
-import { groupNameOf, resourceOf, type Step } from './record-events.js';
+import type { WindowEvent } from '../../../core/window-types.ts';
+import { groupNameOf, resourceOf, type Step } from './record-events.ts';
 
 const CAUSES = {
   rejected: 'a member rejected it',

@@ -1,7 +1,7 @@
 // Why a share group has not finished a record.
-import type { LogWait } from '../../../core/ports/log-readers.js';
-import type { WindowDescription, WindowRun } from '../../../core/window-types.js';
-import type { RecordPlace } from './record-places.js';
+import type { LogWait } from '../../../core/ports/log-readers.ts';
+import type { WindowDescription, WindowRun } from '../../../core/window-types.ts';
+import type { RecordPlace } from './record-places.ts';
 
 function runAt({ runs }: WindowDescription, offset: number): WindowRun | undefined {
   return runs.find(({ first, end }) => first <= offset && offset < end);

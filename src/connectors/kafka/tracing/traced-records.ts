@@ -1,17 +1,17 @@
 // Records as traces show them. A batch is decompressed only when an observer asks for a record's content, or when compaction has left gaps in it.
 import { isUtf8 } from 'node:buffer';
-import type { BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { isCommitted } from '../../../core/log/batches/committed-records.js';
-import type { StoredMessage, Tags } from '../../../core/message.js';
-import { plainContentOf, type MessageContent, type ContentDetails } from '../../../core/ports/observer.js';
-import { BINARY_KEY_TAG, KEY_TAG, partsOfTags, TOMBSTONE_TAG } from '../records/tags.js';
-import { recordOfMessage, type RecordContent } from '../records/translator.js';
-import { recordIdOf, topicOfChannel } from '../topics/names.js';
-import { readBatchHeader } from '../wire/batch/header.js';
-import { readRecords, type KafkaRecord } from '../wire/batch/records.js';
-import { asBuffer } from '../wire/bytes.js';
-import { formatBytes } from '../../kit/portable/message.js';
+import type { BatchLogs, BatchPage, StoredBatch } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { isCommitted } from '../../../core/log/batches/committed-records.ts';
+import type { StoredMessage, Tags } from '../../../core/message.ts';
+import { plainContentOf, type MessageContent, type ContentDetails } from '../../../core/ports/observer.ts';
+import { BINARY_KEY_TAG, KEY_TAG, partsOfTags, TOMBSTONE_TAG } from '../records/tags.ts';
+import { recordOfMessage, type RecordContent } from '../records/translator.ts';
+import { recordIdOf, topicOfChannel } from '../topics/names.ts';
+import { readBatchHeader } from '../wire/batch/header.ts';
+import { readRecords, type KafkaRecord } from '../wire/batch/records.ts';
+import { asBuffer } from '../wire/bytes.ts';
+import { formatBytes } from '../../kit/portable/message.ts';
 
 const PAGE_BYTES = 256 * 1024;
 const NO_BYTES = new Uint8Array(0);

@@ -1,13 +1,13 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { groupOperations } from '../groups/operations.js';
-import { CoreRig } from '../../../../test/support/kafka/core-rig.js';
-import { GroupCoordinator } from '../groups/coordinator.js';
-import { committedOffset } from '../groups/offsets.js';
-import { channelOf } from '../topics/names.js';
-import { findTopic } from '../topics/topics.js';
-import { ErrorCode } from '../wire/errors.js';
-import { TransactionCoordinator } from './coordinator.js';
-import { transactionOperations, type TransactionOperations } from './operations.js';
+import { groupOperations } from '../groups/operations.ts';
+import { CoreRig } from '../../../../test/support/kafka/core-rig.ts';
+import { GroupCoordinator } from '../groups/coordinator.ts';
+import { committedOffset } from '../groups/offsets.ts';
+import { channelOf } from '../topics/names.ts';
+import { findTopic } from '../topics/topics.ts';
+import { ErrorCode } from '../wire/errors.ts';
+import { TransactionCoordinator } from './coordinator.ts';
+import { transactionOperations, type TransactionOperations } from './operations.ts';
 import {
   findTransaction,
   TRANSACTION_KIND,
@@ -15,7 +15,7 @@ import {
   type Producer,
   type TransactionalProducer,
   type TransactionEnd,
-} from './transaction.js';
+} from './transaction.ts';
 
 const TIMEOUT_MS = 60_000;
 const DAY_MS = 24 * 3_600_000;

@@ -1,16 +1,16 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import { notLeader } from '../../../core/ports/leadership.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { KafkaConfig } from '../config.js';
-import type { GroupCoordinator } from '../groups/coordinator.js';
-import type { NewOffset, TopicPartition } from '../groups/offsets.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import { markerTargets, writeMarkers, type MarkerTarget, type PartitionLogs } from './markers.js';
-import { abortOrphans } from './orphans.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { notLeader } from '../../../core/ports/leadership.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { KafkaConfig } from '../config.ts';
+import type { GroupCoordinator } from '../groups/coordinator.ts';
+import type { NewOffset, TopicPartition } from '../groups/offsets.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import { markerTargets, writeMarkers, type MarkerTarget, type PartitionLogs } from './markers.ts';
+import { abortOrphans } from './orphans.ts';
 import {
   findTransaction,
   isActive,
@@ -20,8 +20,8 @@ import {
   type Producer,
   type Transaction,
   type TransactionEnd,
-} from './transaction.js';
-import type { OtherPartitions } from './other-partitions.js';
+} from './transaction.ts';
+import type { OtherPartitions } from './other-partitions.ts';
 
 /** Between attempts to finish a transaction that has been decided or has timed out. */
 const RETRY_MS = 1_000;

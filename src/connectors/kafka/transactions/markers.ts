@@ -1,9 +1,9 @@
-import type { ProducerDescription } from '../../../core/batch-types.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { TopicPartition } from '../groups/offsets.js';
-import { channelOf } from '../topics/names.js';
-import type { EndedPartition, Producer, TransactionEnd } from './transaction.js';
+import type { ProducerDescription } from '../../../core/batch-types.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { TopicPartition } from '../groups/offsets.ts';
+import { channelOf } from '../topics/names.ts';
+import type { EndedPartition, Producer, TransactionEnd } from './transaction.ts';
 
 export type PartitionLogs = Pick<Broker, 'batches' | 'logStats'>;
 

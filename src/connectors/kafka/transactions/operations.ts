@@ -1,9 +1,9 @@
-import type { Membership } from '../groups/group.js';
-import { requireGroupId } from '../groups/limits.js';
-import { offsetKeyOf, type GroupCommit } from '../groups/offsets.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { TransactionCoordinator } from './coordinator.js';
-import { abortIfOrphaned, type OpenRecords } from './orphans.js';
+import type { Membership } from '../groups/group.ts';
+import { requireGroupId } from '../groups/limits.ts';
+import { offsetKeyOf, type GroupCommit } from '../groups/offsets.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { TransactionCoordinator } from './coordinator.ts';
+import { abortIfOrphaned, type OpenRecords } from './orphans.ts';
 import {
   requireHolder,
   requireTransactionalId,
@@ -15,7 +15,7 @@ import {
   fenced,
   newProducerId,
   TRANSACTION_KIND,
-} from './transaction.js';
+} from './transaction.ts';
 
 /** What any node can ask of the transaction coordinator. Nothing here checks access rules. Refusals are KafkaErrors. */
 export interface TransactionOperations {

@@ -1,11 +1,11 @@
 // A batch can pass its check and reach its partition only after the marker, for example when it is delayed between nodes. It then opens a
 // transaction that nobody would end, and read_committed consumers would wait at it for ever.
-import { nextTurn } from '../../../base/turn.js';
-import type { TopicPartition } from '../groups/offsets.js';
-import { allTopics } from '../topics/topics.js';
-import type { TransactionCoordinator } from './coordinator.js';
-import { producersOf, writeMarkers } from './markers.js';
-import { isWritingTo, transactionalIdOf, type Transaction } from './transaction.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { TopicPartition } from '../groups/offsets.ts';
+import { allTopics } from '../topics/topics.ts';
+import type { TransactionCoordinator } from './coordinator.ts';
+import { producersOf, writeMarkers } from './markers.ts';
+import { isWritingTo, transactionalIdOf, type Transaction } from './transaction.ts';
 
 const PARTITIONS_PER_TURN = 64;
 

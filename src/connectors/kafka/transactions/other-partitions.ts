@@ -1,5 +1,5 @@
-import type { Membership } from '../groups/group.js';
-import type { GroupCommit, TopicPartition } from '../groups/offsets.js';
+import type { Membership } from '../groups/group.ts';
+import type { GroupCommit, TopicPartition } from '../groups/offsets.ts';
 
 /** Tells one transaction from all others. */
 export interface TransactionName {

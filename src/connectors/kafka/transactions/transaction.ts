@@ -1,9 +1,9 @@
 // Each transactional id is one registry entry.
-import type { IdSource } from '../../../base/ids.js';
-import type { RegistryIndex, RegistryView } from '../../../core/registry/types.js';
-import type { GroupCommit, TopicPartition } from '../groups/offsets.js';
-import { ErrorCode, KafkaError } from '../wire/errors.js';
-import type { TransactionName } from './other-partitions.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
+import type { GroupCommit, TopicPartition } from '../groups/offsets.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
+import type { TransactionName } from './other-partitions.ts';
 
 export const TRANSACTION_KIND = 'kafka.transaction';
 

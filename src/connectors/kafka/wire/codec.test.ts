@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runAtOnce } from '../../../base/slices.js';
+import { runAtOnce } from '../../../base/slices.ts';
 import {
   APIS,
   decodeRequest,
@@ -8,17 +8,17 @@ import {
   encodeResponse,
   encodeResponseInSteps,
   readRequestHeader,
-} from './codec.js';
+} from './codec.ts';
 import {
   decodeAssignment,
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from './consumer-protocol.js';
-import { ErrorCode, errorName, MalformedRequest } from './errors.js';
-import { ELEMENTS_MAX } from './reader.js';
-import { ZERO_UUID } from './schema.js';
-import { SHARED_BYTES_MIN } from './writer.js';
+} from './consumer-protocol.ts';
+import { ErrorCode, errorName, MalformedRequest } from './errors.ts';
+import { ELEMENTS_MAX } from './reader.ts';
+import { ZERO_UUID } from './schema.ts';
+import { SHARED_BYTES_MIN } from './writer.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const frameOf = (chunks: readonly Uint8Array[]): Buffer => Buffer.concat(chunks).subarray(4);

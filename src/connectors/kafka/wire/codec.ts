@@ -1,11 +1,11 @@
-import type { Steps } from '../../../base/slices.js';
-import { asBuffer } from './bytes.js';
-import { MalformedRequest } from './errors.js';
-import { APIS } from './gen/apis.js';
-import type { Requests, Responses } from './gen/messages.js';
-import { MessageReader } from './reader.js';
-import type { Api, ApiName, Complete, Field, Sparse } from './schema.js';
-import { byteLengthOf, MessageWriter } from './writer.js';
+import type { Steps } from '../../../base/slices.ts';
+import { asBuffer } from './bytes.ts';
+import { MalformedRequest } from './errors.ts';
+import { APIS } from './gen/apis.ts';
+import type { Requests, Responses } from './gen/messages.ts';
+import { MessageReader } from './reader.ts';
+import type { Api, ApiName, Complete, Field, Sparse } from './schema.ts';
+import { byteLengthOf, MessageWriter } from './writer.ts';
 
 export { APIS };
 export type { Api, ApiName, Requests, Responses };

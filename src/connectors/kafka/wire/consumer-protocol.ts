@@ -1,10 +1,10 @@
 // What classic consumer groups put into the opaque bytes of JoinGroup and SyncGroup: a version, and then the message.
-import { MalformedRequest } from './errors.js';
-import { EMBEDDED } from './gen/apis.js';
-import type { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from './gen/messages.js';
-import { MessageReader } from './reader.js';
-import type { Field, Sparse } from './schema.js';
-import { MessageWriter } from './writer.js';
+import { MalformedRequest } from './errors.ts';
+import { EMBEDDED } from './gen/apis.ts';
+import type { ConsumerProtocolAssignment, ConsumerProtocolSubscription } from './gen/messages.ts';
+import { MessageReader } from './reader.ts';
+import type { Field, Sparse } from './schema.ts';
+import { MessageWriter } from './writer.ts';
 
 const VERSION: readonly Field[] = [{ name: 'version', type: 'int16' }];
 

@@ -1,4 +1,4 @@
-import { ErrorCode } from './gen/error-codes.js';
+import { ErrorCode } from './gen/error-codes.ts';
 
 export { ErrorCode };
 

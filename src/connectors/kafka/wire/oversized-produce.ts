@@ -1,5 +1,5 @@
-import { APIS } from './codec.js';
-import { MalformedRequest } from './errors.js';
+import { APIS } from './codec.ts';
+import { MalformedRequest } from './errors.ts';
 
 /** All that is not records. It is kept until the request ends. */
 const KEPT_BYTES_MAX = 32 * 1024;

@@ -1,6 +1,6 @@
 import { deepStrictEqual } from 'node:assert';
 import { expect, it } from 'vitest';
-import { randomFrom, type Random } from '../../../../test/support/harness/random.js';
+import { randomFrom, type Random } from '../../../../test/support/harness/random.ts';
 import {
   APIS,
   decodeRequest,
@@ -8,8 +8,8 @@ import {
   encodeResponse,
   readHeaderByTable,
   readRequestHeader,
-} from './codec.js';
-import { readProduce, writeProduce } from './produce-codec.js';
+} from './codec.ts';
+import { readProduce, writeProduce } from './produce-codec.ts';
 
 const ROUNDS = 3000;
 

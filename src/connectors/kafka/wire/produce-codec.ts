@@ -2,16 +2,16 @@
  * Reads and writes the usual Produce request and response without the schema tables, which took longer than storing the batches.
  * Each function returns undefined for anything else, including invalid input. The tables then do the work, or report the error.
  */
-import { asBuffer, writeInt64 } from './bytes.js';
-import { APIS } from './gen/apis.js';
+import { asBuffer, writeInt64 } from './bytes.ts';
+import { APIS } from './gen/apis.ts';
 import type {
   ProduceRequest,
   ProduceRequestPartitionProduceData,
   ProduceRequestTopicProduceData,
   ProduceResponse,
   ProduceResponsePartition,
-} from './gen/messages.js';
-import { ZERO_UUID } from './schema.js';
+} from './gen/messages.ts';
+import { ZERO_UUID } from './schema.ts';
 
 /** The versions with record errors in the response, and with the topics' names. */
 const VERSIONS = { min: 8, max: 12 };

@@ -1,5 +1,5 @@
-import { asBuffer, readInt64 } from './bytes.js';
-import { MalformedRequest } from './errors.js';
+import { asBuffer, readInt64 } from './bytes.ts';
+import { MalformedRequest } from './errors.ts';
 import {
   defaultValue,
   isInVersion,
@@ -8,7 +8,7 @@ import {
   uniformFields,
   UUID_BYTES,
   type Field,
-} from './schema.js';
+} from './schema.ts';
 
 /** Array elements and tagged fields in one message. An element of two bytes can cost a hundred times that on the heap. */
 export const ELEMENTS_MAX = 200_000;

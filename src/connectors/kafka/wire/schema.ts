@@ -1,4 +1,4 @@
-import type { Requests } from './gen/messages.js';
+import type { Requests } from './gen/messages.ts';
 
 export type ApiName = keyof Requests;
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Steps } from '../../../base/slices.js';
-import { writeInt64 } from './bytes.js';
+import type { Steps } from '../../../base/slices.ts';
+import { writeInt64 } from './bytes.ts';
 import {
   defaultValue,
   isInVersion,
@@ -10,7 +10,7 @@ import {
   UUID_BYTES,
   zeroValue,
   type Field,
-} from './schema.js';
+} from './schema.ts';
 
 /** From this size, bytes become a chunk of the output. Below it, a copy is cheaper than another chunk for the socket. */
 export const SHARED_BYTES_MIN = 2048;

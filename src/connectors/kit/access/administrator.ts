@@ -1,6 +1,6 @@
-import { need, type Need } from './declarations.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { ACCESSES, ADMINISTRATION, RESOURCE_KINDS } from '../../../core/access/resource.js';
+import { need, type Need } from './declarations.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { ACCESSES, ADMINISTRATION, RESOURCE_KINDS } from '../../../core/access/resource.ts';
 
 /** Every right to every kind of channel under the name `polymq.admin`. */
 export function administrator(): readonly Need[] {

@@ -1,14 +1,14 @@
-import type { Client, Decision, Gatekeeper } from '../../../core/access/gatekeeper.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import { withFaults } from './with-faults.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { KnownNames } from '../refusals/nearest-name.js';
-import { RefusedSends, type RefusedSend, type RefusedSendsParts } from '../refusals/refused-sends.js';
-import type { Origin } from '../../../core/access/resource.js';
-import type { StorageQuotas } from '../../../core/storage-quotas/storage-quotas.js';
-import type { Quota, Quotas } from '../quotas/quota.js';
-import type { Identity } from './identity.js';
+import type { Client, Decision, Gatekeeper } from '../../../core/access/gatekeeper.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import { withFaults } from './with-faults.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { KnownNames } from '../refusals/nearest-name.ts';
+import { RefusedSends, type RefusedSend, type RefusedSendsParts } from '../refusals/refused-sends.ts';
+import type { Origin } from '../../../core/access/resource.ts';
+import type { StorageQuotas } from '../../../core/storage-quotas/storage-quotas.ts';
+import type { Quota, Quotas } from '../quotas/quota.ts';
+import type { Identity } from './identity.ts';
 
 /** A client of a protocol. Its `broker` checks the access rules and, with the test API, may reject with `InjectedFault`. */
 export interface ProtocolClient extends Client {

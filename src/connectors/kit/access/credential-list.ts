@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { plainSecret, type ListedUser, type Secret } from './secrets.js';
+import { plainSecret, type ListedUser, type Secret } from './secrets.ts';
 
 /** An entry of a protocol's own list of users or keys. */
 export interface ListEntry extends ListedUser {

@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { silentLog } from '../../../base/log.js';
-import { ManualClock } from '../../../base/clock.js';
-import { openBroker } from '../../../core/broker.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { OpenGate, PolicyGate } from '../../../core/access/gatekeeper.js';
-import { AccessPolicy } from '../../../core/access/policy.js';
-import { channelName } from '../../../core/channel-name.js';
-import { authorize, need, type Declaration } from './declarations.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+import { silentLog } from '../../../base/log.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { openBroker } from '../../../core/broker.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { OpenGate, PolicyGate } from '../../../core/access/gatekeeper.ts';
+import { AccessPolicy } from '../../../core/access/policy.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { authorize, need, type Declaration } from './declarations.ts';
+import { NO_HOST } from '../../../core/access/resource.ts';
 
 const POLICY = new AccessPolicy([
   { clientId: '.*', channel: 'a|b', kinds: ['queue'], accesses: ['read', 'write'] },

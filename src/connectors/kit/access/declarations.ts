@@ -1,7 +1,7 @@
 /** What an operation needs and whether it is audited. A protocol's dispatcher enforces it (ADR-0010). */
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { Access, ResourceKind } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Access, ResourceKind } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 /** With `any`, each of the three rights is enough. */
 export type Right = Access | 'any';

@@ -1,17 +1,17 @@
-import { BrokerError } from '../../../core/errors.js';
-import { nameOf } from '../../../core/access/principal.js';
-import type { Origin } from '../../../core/access/resource.js';
-import type { ListedLogin } from './credential-list.js';
-import type { Secret } from './secrets.js';
-import type { CredentialCheck, Shown } from '../../../transport/net/credentials.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import type { Origin } from '../../../core/access/resource.ts';
+import type { ListedLogin } from './credential-list.ts';
+import type { Secret } from './secrets.ts';
+import type { CredentialCheck, Shown } from '../../../transport/net/credentials.ts';
 
 export {
   ANONYMOUS_BODY_BYTES_MAX,
   type CredentialCheck,
   type Shown,
-} from '../../../transport/net/credentials.js';
-import type { Quotas } from '../quotas/quota.js';
-import type { ScramUsers, StoredRules } from './stored-access.js';
+} from '../../../transport/net/credentials.ts';
+import type { Quotas } from '../quotas/quota.ts';
+import type { ScramUsers, StoredRules } from './stored-access.ts';
 
 /** The users that a connector has taken over from another product. They log in only to that connector. */
 export interface ImportedUserList {

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
-import type { Origin } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import { CredentialList } from './credential-list.js';
-import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.js';
-import { plainSecret, SCRAM_ITERATIONS, scramSalt, type ScramHash, type Secret } from './secrets.js';
-import type { ScramLogin } from './stored-access.js';
+import type { Origin } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { CredentialList } from './credential-list.ts';
+import { clientIdOf, NO_IDENTITY, passwordToken, type Identity } from './identity.ts';
+import { plainSecret, SCRAM_ITERATIONS, scramSalt, type ScramHash, type Secret } from './secrets.ts';
+import type { ScramLogin } from './stored-access.ts';
 
 /** What a session knows of its client. */
 export interface Credentials {

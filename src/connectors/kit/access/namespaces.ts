@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import type { Log } from '../../../base/log.js';
-import { switchSetting } from '../../../input/schemas/settings.js';
+import type { Log } from '../../../base/log.ts';
+import { switchSetting } from '../../../input/schemas/settings.ts';
 
 /** The `namespaces` group, which the descriptors of all connectors with namespaces share. */
 export const namespaceSettings = v.object({

@@ -1,5 +1,5 @@
-import type { Access } from '../../../core/access/resource.js';
-import type { NamedResource } from './stored-access.js';
+import type { Access } from '../../../core/access/resource.ts';
+import type { NamedResource } from './stored-access.ts';
 
 /** How a protocol's own spellings are read in a user's rights. Each method is given every pattern, also those of other protocols. */
 export interface RightSpellings<Settings> {

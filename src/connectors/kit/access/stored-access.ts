@@ -1,6 +1,6 @@
 /** The parts of the broker's access rules and users that a protocol's own admin requests can change (ADR-0094). */
-import type { Access, Origin } from '../../../core/access/resource.js';
-import type { ScramHash, Secret } from './secrets.js';
+import type { Access, Origin } from '../../../core/access/resource.ts';
+import type { ScramHash, Secret } from './secrets.ts';
 
 /** As a rule's user, host or whole name: any. */
 export const WILDCARD = '*';

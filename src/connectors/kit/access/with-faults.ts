@@ -1,11 +1,11 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { Commit, CommitResult } from '../../../core/commit-types.js';
-import type { Faults } from '../../../core/faults/faults.js';
-import type { LogSubscription, SubscribeRequest } from '../../../core/log-types.js';
-import type { InjectedFault } from '../../../core/ports/faults.js';
-import type { Consumer, ConsumeRequest, SendOptions, SendOutcome } from '../../../core/queue-types.js';
-import { withMethods } from './with-methods.js';
-import type { OutgoingMessage } from '../../../core/message.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { Commit, CommitResult } from '../../../core/commit-types.ts';
+import type { Faults } from '../../../core/faults/faults.ts';
+import type { LogSubscription, SubscribeRequest } from '../../../core/log-types.ts';
+import type { InjectedFault } from '../../../core/ports/faults.ts';
+import type { Consumer, ConsumeRequest, SendOptions, SendOutcome } from '../../../core/queue-types.ts';
+import { withMethods } from './with-methods.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
 
 type FaultyCalls = Pick<
   Broker,

@@ -1,4 +1,4 @@
-import type { Broker } from '../../../core/broker-api.js';
+import type { Broker } from '../../../core/broker-api.ts';
 
 /** The same broker with some methods replaced. */
 export function withMethods(broker: Broker, replaced: Partial<Broker>): Broker {

@@ -1,7 +1,7 @@
-import { tryParseJson } from '../../../base/json.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { Tags } from '../../../core/message.js';
-import type { ContentDetails } from '../../../core/ports/observer.js';
+import { tryParseJson } from '../../../base/json.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Tags } from '../../../core/message.ts';
+import type { ContentDetails } from '../../../core/ports/observer.ts';
 
 /** A body with the attributes that describe it. */
 export interface EncodedBody {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { runInSlices } from '../../../base/slices.js';
-import { readFilteredBody } from './filtered-body.js';
+import { runInSlices } from '../../../base/slices.ts';
+import { readFilteredBody } from './filtered-body.ts';
 
 /** The sample that shows the kind of data, and the size above which a body is pruned. */
 const SIZES = [4096, 4097, 2 ** 20, 2 ** 20 + 1];

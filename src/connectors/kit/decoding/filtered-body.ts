@@ -1,9 +1,9 @@
 // Reads a body for a filter that wants a JSON object.
 import { isUtf8 } from 'node:buffer';
-import { exceededLength, readBodyJson, TooComplex } from '../../../base/body-json.js';
-import { JSON_DEPTH_MAX } from '../../../base/json-depth.js';
-import { pruneJson } from '../../../base/json-scan.js';
-import type { Steps } from '../../../base/slices.js';
+import { exceededLength, readBodyJson, TooComplex } from '../../../base/body-json.ts';
+import { JSON_DEPTH_MAX } from '../../../base/json-depth.ts';
+import { pruneJson } from '../../../base/json-scan.ts';
+import type { Steps } from '../../../base/slices.ts';
 
 /** Of a larger body, only the members that the filter names become values. */
 const PARSED_WHOLE_BYTES_MAX = 2 ** 20;

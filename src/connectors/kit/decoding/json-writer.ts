@@ -1,4 +1,4 @@
-import type { DecodedStep, DecodingProblem } from './body-decoder.js';
+import type { DecodedStep, DecodingProblem } from './body-decoder.ts';
 
 /** Most values that are read from one body. They take about 20 ms. */
 const VALUES_MAX = 50_000;

@@ -1,6 +1,6 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { PortableMessage } from '../portable/message.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { PortableMessage } from '../portable/message.ts';
 
 export interface Subject {
   readonly name: string;

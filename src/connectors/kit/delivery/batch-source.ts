@@ -1,9 +1,9 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
-import { pause } from './pause.js';
-import { Slots } from './slots.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.ts';
+import { pause } from './pause.ts';
+import { Slots } from './slots.ts';
 
 /** Collects the messages of one attempt. */
 export interface MessageBatch {

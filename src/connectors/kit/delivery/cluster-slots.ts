@@ -1,9 +1,9 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { Placement } from '../../../core/ports/placement.js';
-import { RECOVERY_MS } from './delivery-loop.js';
-import { pause } from './pause.js';
-import { Slots } from './slots.js';
-import { LeaderPermits } from './leader-permits.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { Placement } from '../../../core/ports/placement.ts';
+import { RECOVERY_MS } from './delivery-loop.ts';
+import { pause } from './pause.ts';
+import { Slots } from './slots.ts';
+import { LeaderPermits } from './leader-permits.ts';
 
 /** A semaphore for all nodes of a cluster. The leader of its name counts. */
 export class ClusterSlots {

@@ -1,10 +1,10 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.js';
-import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.js';
-import type { PauseState } from './run-as-user.js';
-import { requeue } from '../../../core/lease-ends.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.ts';
+import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.ts';
+import type { PauseState } from './run-as-user.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** Limits the number of attempts that run at once. */
 export interface ConcurrencyWindow {

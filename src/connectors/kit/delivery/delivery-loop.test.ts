@@ -1,26 +1,26 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { openBroker, type OpenBroker } from '../../../core/broker.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { NOT_HELD_RETRY_MS } from '../../../core/core-context.js';
-import { BrokerError } from '../../../core/errors.js';
-import { UNCONTESTED } from '../../../core/ports/leadership.js';
-import type { Delivery, QueueSettings, SettleRequest } from '../../../core/queue-types.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { BatchSource, type BatchJob, type MessageBatch } from './batch-source.js';
-import { ConsumerSource, fixedWindow, type ConsumerSourceOptions } from './consumer-source.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { openBroker, type OpenBroker } from '../../../core/broker.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { NOT_HELD_RETRY_MS } from '../../../core/core-context.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { UNCONTESTED } from '../../../core/ports/leadership.ts';
+import type { Delivery, QueueSettings, SettleRequest } from '../../../core/queue-types.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { BatchSource, type BatchJob, type MessageBatch } from './batch-source.ts';
+import { ConsumerSource, fixedWindow, type ConsumerSourceOptions } from './consumer-source.ts';
 import {
   DeliveryLoop,
   RECOVERY_MS,
   type DeliveryLoopOptions,
   type LoopSignals,
   type Source,
-} from './delivery-loop.js';
-import { requeue } from '../../../core/lease-ends.js';
-import { DEAD_LETTER_RETRY_MS, type Outcome } from './outcome.js';
-import { Slots } from './slots.js';
-import { quietTurns } from '../../../../test/support/harness/turns.js';
+} from './delivery-loop.ts';
+import { requeue } from '../../../core/lease-ends.ts';
+import { DEAD_LETTER_RETRY_MS, type Outcome } from './outcome.ts';
+import { Slots } from './slots.ts';
+import { quietTurns } from '../../../../test/support/harness/turns.ts';
 
 const QUEUE = 'q' as ChannelName;
 const DEAD_LETTERS = 'dead' as ChannelName;

@@ -1,8 +1,8 @@
 import { setMaxListeners } from 'node:events';
-import type { Clock } from '../../../base/clock.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { applyOutcome, type Outcome, type SettlingBroker } from './outcome.js';
-import { TargetFailures, type TargetReport } from './target-failures.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { applyOutcome, type Outcome, type SettlingBroker } from './outcome.ts';
+import { TargetFailures, type TargetReport } from './target-failures.ts';
 
 /** How long a source waits after the broker has refused a call, for example during a failover. */
 export const RECOVERY_MS = 1_000;

@@ -1,4 +1,4 @@
-import type { NodeStream, Placement, RoutingTarget } from '../../../core/ports/placement.js';
+import type { NodeStream, Placement, RoutingTarget } from '../../../core/ports/placement.ts';
 
 const GRANTED = Uint8Array.of(1);
 const NO_REQUEST = new Uint8Array(0);

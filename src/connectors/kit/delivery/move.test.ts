@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest';
-import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import { move } from './move.js';
-import { applyOutcome } from './outcome.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
+import { move } from './move.ts';
+import { applyOutcome } from './outcome.ts';
 
 async function holding() {
   const partitions = await Partitions.open({});

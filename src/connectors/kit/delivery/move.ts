@@ -1,7 +1,7 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { Ack, PositionMove, SendOptions, SendOutcome } from '../../../core/queue-types.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Ack, PositionMove, SendOptions, SendOutcome } from '../../../core/queue-types.ts';
 
 /** What a move removes: deliveries of a queue, or events of logs by advancing a position. All are in one partition. */
 export interface MoveSource {

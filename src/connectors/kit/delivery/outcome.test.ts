@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import { applyOutcome } from './outcome.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
+import { applyOutcome } from './outcome.ts';
 
 it.each(['full', 'missing'])(
   'reports no drop for a dead letter that waits for a %s queue',

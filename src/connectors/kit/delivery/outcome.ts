@@ -1,10 +1,10 @@
-import type { Drop, DropReason } from '../../../core/drop-reasons.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.js';
-import type { Delivery, SettleReport } from '../../../core/queue-types.js';
-import { BrokerError } from '../../../core/errors.js';
-import { move, requireStored } from './move.js';
-import { requeue } from '../../../core/lease-ends.js';
+import type { Drop, DropReason } from '../../../core/drop-reasons.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.ts';
+import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { move, requireStored } from './move.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** The delay before a message is delivered again after its dead letter could not be stored. */
 export const DEAD_LETTER_RETRY_MS = 20_000;

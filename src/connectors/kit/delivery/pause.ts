@@ -1,4 +1,4 @@
-import type { Clock } from '../../../base/clock.js';
+import type { Clock } from '../../../base/clock.ts';
 
 /** Waits for `ms`, or until one of the signals fires. */
 export function pause(clock: Clock, ms: number, ...signals: readonly AbortSignal[]): Promise<void> {

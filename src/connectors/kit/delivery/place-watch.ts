@@ -1,6 +1,6 @@
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { Placement, RoutingTarget } from '../../../core/ports/placement.js';
-import { CHANNEL_NAMES } from '../../../core/registry/types.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { Placement, RoutingTarget } from '../../../core/ports/placement.ts';
+import { CHANNEL_NAMES } from '../../../core/registry/types.ts';
 
 interface Parts {
   readonly broker: Pick<BrokerView, 'registry' | 'resolve'>;

@@ -1,6 +1,6 @@
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { roomIn } from '../../../core/queue-state.js';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { roomIn } from '../../../core/queue-state.ts';
 
 /** Takes the room for a body. Once one does not fit, no later one does. */
 export type TakeRoom = (body: Uint8Array) => boolean;

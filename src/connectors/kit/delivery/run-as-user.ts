@@ -1,9 +1,9 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { clientOfOwner, isFormerUser, ownerOf } from '../../../core/access/owner.js';
-import { isPlainName, nameOf } from '../../../core/access/principal.js';
-import type { Log } from '../../../base/log.js';
-import type { Need, Right } from '../access/declarations.js';
-import type { Origin } from '../../../core/access/resource.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { clientOfOwner, isFormerUser, ownerOf } from '../../../core/access/owner.ts';
+import { isPlainName, nameOf } from '../../../core/access/principal.ts';
+import type { Log } from '../../../base/log.ts';
+import type { Need, Right } from '../access/declarations.ts';
+import type { Origin } from '../../../core/access/resource.ts';
 
 /** The user on whose behalf something delivers, and the rights that this user must keep (ADR-0078). */
 export interface RunAsUser {

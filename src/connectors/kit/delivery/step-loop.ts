@@ -1,8 +1,8 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import { nextTurn } from '../../../base/turn.js';
-import { RECOVERY_MS } from './delivery-loop.js';
-import type { PauseState } from './run-as-user.js';
-import { pause } from './pause.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { RECOVERY_MS } from './delivery-loop.ts';
+import type { PauseState } from './run-as-user.ts';
+import { pause } from './pause.ts';
 
 export interface StepLoopOptions {
   readonly clock: Clock;

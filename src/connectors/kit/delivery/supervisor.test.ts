@@ -1,17 +1,17 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FakePlacements } from '../../../../test/support/cluster/fake-placement.js';
-import { quietTurns } from '../../../../test/support/harness/turns.js';
-import { ManualClock } from '../../../base/clock.js';
-import { deferred } from '../../../base/deferred.js';
-import { silentLog } from '../../../base/log.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { openBroker } from '../../../core/broker.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { RECOVERY_MS } from './delivery-loop.js';
-import { StepLoop } from './step-loop.js';
-import { Supervisor } from './supervisor.js';
-import type { WorkerKind } from './worker-kind.js';
+import { FakePlacements } from '../../../../test/support/cluster/fake-placement.ts';
+import { quietTurns } from '../../../../test/support/harness/turns.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { deferred } from '../../../base/deferred.ts';
+import { silentLog } from '../../../base/log.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { openBroker } from '../../../core/broker.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { RECOVERY_MS } from './delivery-loop.ts';
+import { StepLoop } from './step-loop.ts';
+import { Supervisor } from './supervisor.ts';
+import type { WorkerKind } from './worker-kind.ts';
 
 interface Job {
   readonly id: number;

@@ -1,13 +1,13 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { within } from '../../../base/within.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { Placement, RoutingTarget } from '../../../core/ports/placement.js';
-import { RECOVERY_MS } from './delivery-loop.js';
-import { RunAsUserWatch, NEVER_PAUSED, type RightsSource } from './run-as-user.js';
-import { PlaceWatch } from './place-watch.js';
-import type { Worker, WorkerKind } from './worker-kind.js';
-import { outsideConnections } from '../../../transport/net/connection-scope.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { within } from '../../../base/within.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { Placement, RoutingTarget } from '../../../core/ports/placement.ts';
+import { RECOVERY_MS } from './delivery-loop.ts';
+import { RunAsUserWatch, NEVER_PAUSED, type RightsSource } from './run-as-user.ts';
+import { PlaceWatch } from './place-watch.ts';
+import type { Worker, WorkerKind } from './worker-kind.ts';
+import { outsideConnections } from '../../../transport/net/connection-scope.ts';
 
 export interface SupervisorParts {
   readonly broker: Pick<BrokerView, 'registry' | 'resolve'>;

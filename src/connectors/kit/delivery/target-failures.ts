@@ -1,9 +1,9 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { FailingTarget, Place } from '../../../core/ports/setbacks.js';
-import { cut } from '../refusals/excerpt.js';
-import type { Outcome } from './outcome.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { FailingTarget, Place } from '../../../core/ports/setbacks.ts';
+import { cut } from '../refusals/excerpt.ts';
+import type { Outcome } from './outcome.ts';
 
 /** Most failing targets that one loop remembers. Further ones are not noted. */
 const FAILING_TARGETS_MAX = 100;

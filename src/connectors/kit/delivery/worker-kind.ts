@@ -1,5 +1,5 @@
-import type { RoutingTarget } from '../../../core/ports/placement.js';
-import type { RunAsUser, PauseState } from './run-as-user.js';
+import type { RoutingTarget } from '../../../core/ports/placement.ts';
+import type { RunAsUser, PauseState } from './run-as-user.ts';
 
 /** Background work for one definition, such as the sender of a push subscription. Its methods are idempotent and never reject. */
 export interface Worker<Definition> {

@@ -3,8 +3,8 @@ import {
   type NodeStream,
   type Placement,
   type RoutingTarget,
-} from '../../../core/ports/placement.js';
-import type { LeaseHolder } from '../../../core/reclaim-types.js';
+} from '../../../core/ports/placement.ts';
+import type { LeaseHolder } from '../../../core/reclaim-types.ts';
 
 /** What a connector does on the leader's side. The bytes are in the connector's encoding: see `http.ts` and `grpc/records.ts`. */
 export interface ForwardedHandlers {

@@ -1,10 +1,10 @@
 // The encoding of forwarded HTTP requests and their answers. Nodes of different releases exchange these bytes.
-import { BrokerError } from '../../../core/errors.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { Pieces } from '../../../transport/http1/pieces.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import type { LeaseHolder } from '../../../core/reclaim-types.js';
-import { noteForwarded } from '../../../core/ports/forwarding-nodes.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { Pieces } from '../../../transport/http1/pieces.ts';
+import type { ConsumerConnection } from '../../../core/ports/observer.ts';
+import type { LeaseHolder } from '../../../core/reclaim-types.ts';
+import { noteForwarded } from '../../../core/ports/forwarding-nodes.ts';
 
 /** Set by the node that received the request, which has also authenticated it. */
 interface RequestContext {

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.ts';
 
 /** How many leaders or links may fail during one request. Each attempt waits for a leader by itself. */
 const REPEATS_MAX = 4;

@@ -1,5 +1,5 @@
-import type { ClientFailure, Setbacks } from '../../../core/ports/setbacks.js';
-import { cut } from '../refusals/excerpt.js';
+import type { ClientFailure, Setbacks } from '../../../core/ports/setbacks.ts';
+import { cut } from '../refusals/excerpt.ts';
 
 /** What makes two failures those of one client. */
 const IDENTITY: Readonly<Record<ClientFailure['cause'], (failure: ClientFailure) => readonly string[]>> = {

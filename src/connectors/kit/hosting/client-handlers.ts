@@ -1,14 +1,14 @@
-import type { Clients, ProtocolClient } from '../access/clients.js';
-import { nameOf } from '../../../core/access/principal.js';
+import type { Clients, ProtocolClient } from '../access/clients.ts';
+import { nameOf } from '../../../core/access/principal.ts';
 import type {
   BidiCall,
   BidiHandler,
   ServerStreamCall,
   ServiceHandlers,
   UnaryCall,
-} from '../../../transport/grpc/service-calls.js';
-import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
+} from '../../../transport/grpc/service-calls.ts';
+import type { ServiceDefinition } from '../../../transport/grpc/service-definition.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
 import {
   ANONYMOUS,
   clientIdOf,
@@ -16,12 +16,12 @@ import {
   watchShown,
   type Identity,
   type Shown,
-} from '../access/identity.js';
-import { TokenBoundCall } from '../../../transport/grpc/token-bound-call.js';
-import { originOfConnection, socketOf } from '../../../transport/net/consumer-connection.js';
-import type { Pause, Quota, Sent } from '../quotas/quota.js';
-import { InterceptedCall } from './intercepted-call.js';
-import { UNKNOWN_HOST } from '../../../core/access/resource.js';
+} from '../access/identity.ts';
+import { TokenBoundCall } from '../../../transport/grpc/token-bound-call.ts';
+import { originOfConnection, socketOf } from '../../../transport/net/consumer-connection.ts';
+import type { Pause, Quota, Sent } from '../quotas/quota.ts';
+import { InterceptedCall } from './intercepted-call.ts';
+import { UNKNOWN_HOST } from '../../../core/access/resource.ts';
 
 export interface ClientHandlersOptions {
   readonly service: ServiceDefinition;

@@ -1,30 +1,30 @@
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../../../transport/net/client-connection.js';
-import { nameOf } from '../../../core/access/principal.js';
-import type { ProtocolClient } from '../access/clients.js';
-import type { ConnectorContext } from '../connector.js';
-import { ANONYMOUS, watchShown } from '../access/identity.js';
-import { HANDED_OVER } from '../../../transport/net/shared-port.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import { peerNameOf } from '../../../transport/net/tls-gate.js';
-import type { OpenSession, Session, SessionContext } from './protocol.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { withMethods } from '../access/with-methods.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import type { ProtocolClient } from '../access/clients.ts';
+import type { ConnectorContext } from '../connector.ts';
+import { ANONYMOUS, watchShown } from '../access/identity.ts';
+import { HANDED_OVER } from '../../../transport/net/shared-port.ts';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import { peerNameOf } from '../../../transport/net/tls-gate.ts';
+import type { OpenSession, Session, SessionContext } from './protocol.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { withMethods } from '../access/with-methods.ts';
 import {
   connectionOf,
   takingFrom,
   type ClientTexts,
   originOfSocket,
-} from '../../../transport/net/consumer-connection.js';
-import { type Credentials, prove } from '../access/logins.js';
-import { LoginDeadline } from './login-deadline.js';
-import type { ConnectionRules } from '../descriptor.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import { holderOf } from '../../../base/memory/holder.js';
-import { onConnectionFailure } from '../../../transport/net/connection-failures.js';
-import { noteClientFailure } from './client-failures.js';
-import { subscribeToWholeLog } from '../whole-logs.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+} from '../../../transport/net/consumer-connection.ts';
+import { type Credentials, prove } from '../access/logins.ts';
+import { LoginDeadline } from './login-deadline.ts';
+import type { ConnectionRules } from '../descriptor.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import { holderOf } from '../../../base/memory/holder.ts';
+import { onConnectionFailure } from '../../../transport/net/connection-failures.ts';
+import { noteClientFailure } from './client-failures.ts';
+import { subscribeToWholeLog } from '../whole-logs.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** One client's connection: it waits for the protocol's code, and keeps track of who has logged in. */
 export class HostedConnection implements PeerConnection {

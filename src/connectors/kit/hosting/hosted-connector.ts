@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import { loadCode } from '../../../base/lazy-code.js';
-import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { ChannelPrefix } from '../channel-prefixes.js';
-import type { ClientConnection } from '../../../transport/net/client-connection.js';
+import { loadCode } from '../../../base/lazy-code.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { ChannelPrefix } from '../channel-prefixes.ts';
+import type { ClientConnection } from '../../../transport/net/client-connection.ts';
 import type {
   Address,
   Connector,
@@ -11,16 +11,16 @@ import type {
   ConnectorStatus,
   MetricFamily,
   SavedResources,
-} from '../connector.js';
-import type { CoreHooks } from '../core-hooks.js';
-import type { ApplyDeclarations, DeclarationStep } from '../declaration-steps.js';
-import type { ConnectorResources } from '../resources/resources.js';
-import { ProtocolUse, USED_KIND } from './protocol-use.js';
-import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.js';
-import { Ports, type PortsPlan } from './ports.js';
-import type { ReaderSample } from '../resources/reader-samples.js';
-import type { Captures } from '../resources/captures.js';
-import { outsideConnections } from '../../../transport/net/connection-scope.js';
+} from '../connector.ts';
+import type { CoreHooks } from '../core-hooks.ts';
+import type { ApplyDeclarations, DeclarationStep } from '../declaration-steps.ts';
+import type { ConnectorResources } from '../resources/resources.ts';
+import { ProtocolUse, USED_KIND } from './protocol-use.ts';
+import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.ts';
+import { Ports, type PortsPlan } from './ports.ts';
+import type { ReaderSample } from '../resources/reader-samples.ts';
+import type { Captures } from '../resources/captures.ts';
+import { outsideConnections } from '../../../transport/net/connection-scope.ts';
 
 export interface HostedParts extends PortsPlan {
   readonly name: string;

@@ -1,7 +1,7 @@
-import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.js';
-import type { BidiCall } from '../../../transport/grpc/service-calls.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { Pause } from '../quotas/quota.js';
+import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.ts';
+import type { BidiCall } from '../../../transport/grpc/service-calls.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { Pause } from '../quotas/quota.ts';
 
 type Stream = BidiCall<unknown, unknown>;
 

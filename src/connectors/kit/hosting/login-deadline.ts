@@ -1,5 +1,5 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import { peerTimeout } from '../../../base/peer-timeout.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import { peerTimeout } from '../../../base/peer-timeout.ts';
 
 export const LOGIN_MS_MAX = 10_000;
 

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
-import type { ClientConnection } from '../../../transport/net/client-connection.js';
-import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.js';
-import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.js';
-import type { Address, ConnectorContext } from '../connector.js';
-import type { ConnectionRules } from '../descriptor.js';
-import { HostedConnection } from './hosted-connection.js';
-import type { HostedPorts, OpenSession } from './protocol.js';
+import type { ClientConnection } from '../../../transport/net/client-connection.ts';
+import { listenOrYield, type ListenerPlan } from '../../../transport/net/listener-plan.ts';
+import { TcpListener, type PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import type { Address, ConnectorContext } from '../connector.ts';
+import type { ConnectionRules } from '../descriptor.ts';
+import { HostedConnection } from './hosted-connection.ts';
+import type { HostedPorts, OpenSession } from './protocol.ts';
 
 export interface PortsPlan {
   readonly listeners: readonly ListenerPlan[];

@@ -1,5 +1,5 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelPrefix } from '../channel-prefixes.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelPrefix } from '../channel-prefixes.ts';
 
 /** Has an entry for each hosted protocol that a client has logged in to, by the connector's name. */
 export const USED_KIND = 'polymq.used-protocol';

@@ -1,17 +1,17 @@
 import type { Socket } from 'node:net';
-import type { BodyBudget } from '../../../base/body-budget.js';
-import type { Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { ClientConnection } from '../../../transport/net/client-connection.js';
-import type { ProtocolClient } from '../access/clients.js';
-import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.js';
-import type { CoreHooks } from '../core-hooks.js';
-import type { DeclarationStep } from '../declaration-steps.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import type { Credentials } from '../access/logins.js';
-import type { LoginDeadline } from './login-deadline.js';
+import type { BodyBudget } from '../../../base/body-budget.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Log } from '../../../base/log.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { ClientConnection } from '../../../transport/net/client-connection.ts';
+import type { ProtocolClient } from '../access/clients.ts';
+import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.ts';
+import type { CoreHooks } from '../core-hooks.ts';
+import type { DeclarationStep } from '../declaration-steps.ts';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import type { Credentials } from '../access/logins.ts';
+import type { LoginDeadline } from './login-deadline.ts';
 
 /**
  * A protocol whose ports the host opens, and whose code is loaded when it is first used. Its two halves are separate functions,

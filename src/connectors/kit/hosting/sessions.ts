@@ -1,5 +1,5 @@
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import type { Session, SessionContext } from './protocol.js';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import type { Session, SessionContext } from './protocol.ts';
 
 /** The session of a connection that cleans up by itself when the socket closes. */
 export function peerSession({ socket }: SessionContext, peer: PeerConnection): Session {

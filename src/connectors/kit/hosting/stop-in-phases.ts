@@ -1,5 +1,5 @@
-import { dismissConsumers } from '../../../transport/net/consumers-first.js';
-import type { Connector } from '../connector.js';
+import { dismissConsumers } from '../../../transport/net/consumers-first.ts';
+import type { Connector } from '../connector.ts';
 
 /** A single node's broker, or a cluster's node. */
 export interface StoppingCore {

@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
-import { browserGuard } from '../../../transport/browser-guard/guard.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
-import { Http1Server } from '../../../transport/http1/server.js';
-import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
-import { WebSocketStream, type Framing } from '../../../transport/web-socket/stream.js';
-import type { OpenSession, PortContext, Session, SessionContext } from './protocol.js';
+import { browserGuard } from '../../../transport/browser-guard/guard.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.ts';
+import { Http1Server } from '../../../transport/http1/server.ts';
+import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.ts';
+import { WebSocketStream, type Framing } from '../../../transport/web-socket/stream.ts';
+import type { OpenSession, PortContext, Session, SessionContext } from './protocol.ts';
 
 /** A handshake has no body. A request with a small one is still told what the port serves. */
 const BODY_BYTES_MAX = 1024;

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { formatBytes, type Attribute, type PropertyName } from './message.js';
-import type { TargetRules } from './writer.js';
+import { formatBytes, type Attribute, type PropertyName } from './message.ts';
+import type { TargetRules } from './writer.ts';
 
 /** Begins the names of the attributes that show what a target has no field for. The next route takes them off again. */
 export const ADDED_PREFIX = 'polymq-';

@@ -1,7 +1,7 @@
 // A message in no protocol's form. It is a view that is made on demand. See docs/adr/0061-routes-transfer.md.
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../../base/bytes.js';
-import type { Origin, StoredMessage, Tags } from '../../../core/message.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import type { Origin, StoredMessage, Tags } from '../../../core/message.ts';
 
 /** The types that several protocols have, besides text. */
 export type AttributeType = 'integer' | 'number' | 'boolean' | 'binary';

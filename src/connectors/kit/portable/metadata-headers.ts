@@ -1,6 +1,6 @@
-import { readBodyObject } from '../../../base/body-json.js';
-import { keepingNumbers, stringifyMember } from '../../../base/exact-json.js';
-import type { Tags } from '../../../core/message.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import { keepingNumbers, stringifyMember } from '../../../base/exact-json.ts';
+import type { Tags } from '../../../core/message.ts';
 
 /** The metadata of a message from AMQP is a JSON object with only its headers. */
 const ENVELOPE_START = '{"amqp_headers":{';

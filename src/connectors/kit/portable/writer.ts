@@ -1,16 +1,16 @@
 import { createHash } from 'node:crypto';
-import type { IdSource } from '../../../base/ids.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { SendOutcome } from '../../../core/queue-types.js';
-import type { PublishRequest, Resource } from '../resources/resources.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import type { PublishRequest, Resource } from '../resources/resources.ts';
 import {
   attributeTags,
   NO_BODY,
   type Attribute,
   type PortableMessage,
   type PropertyName,
-} from './message.js';
+} from './message.ts';
 
 export type WriterRequest = Omit<PublishRequest, 'messages'>;
 

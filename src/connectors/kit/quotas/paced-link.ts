@@ -1,6 +1,6 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { IncomingHandler, IncomingLink } from '../../../transport/amqp10/dialect.js';
-import type { Quota } from './quota.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import type { IncomingHandler, IncomingLink } from '../../../transport/amqp10/dialect.ts';
+import type { Quota } from './quota.ts';
 
 /** Credit cannot be taken back, so a link gets that of a tenth of a second, and at most this much. */
 const CREDIT_MAX = 32;

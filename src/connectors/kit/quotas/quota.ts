@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.ts';
 
 /** What one publish or request sends. */
 export interface Sent {

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
 
 /* What an event keeps of a refused send. Nothing in such a send has been validated, so every part is cut to a limit. */
 

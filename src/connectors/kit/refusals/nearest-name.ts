@@ -1,7 +1,7 @@
 import { distance } from 'fastest-levenshtein';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { nameOfKey } from '../access/namespaces.js';
-import { likelyName } from '../../../input/files/suggest.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { nameOfKey } from '../access/namespaces.ts';
+import { likelyName } from '../../../input/files/suggest.ts';
 
 /** The resources among which a client may have meant one. They are all of one protocol and one kind. */
 export interface KnownNames {

@@ -1,14 +1,14 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { SeededIds } from '../../../base/ids.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import { MessageEvents, type MessageEvent } from '../../../core/ports/observer.js';
-import { REFUSED_BYTES_MAX } from './excerpt.js';
-import { NAMES_READ_MAX } from './nearest-name.js';
-import { REFUSAL_LIMITS, RefusedSends, type RefusedSend } from './refused-sends.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { SeededIds } from '../../../base/ids.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { channelNameProblem, type ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
+import { MessageEvents, type MessageEvent } from '../../../core/ports/observer.ts';
+import { REFUSED_BYTES_MAX } from './excerpt.ts';
+import { NAMES_READ_MAX } from './nearest-name.ts';
+import { REFUSAL_LIMITS, RefusedSends, type RefusedSend } from './refused-sends.ts';
 
 const MISSING = new BrokerError('not-found', 'no such queue');
 const client = { clientId: 'shop', sees: (_kind, name) => !name.includes('hidden') } as Client;

@@ -1,18 +1,18 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
 import {
   newEvent,
   type EventDraft,
   type MessageContent,
   type MessageEvents,
-} from '../../../core/ports/observer.js';
-import { cut, excerptOf, legalName } from './excerpt.js';
-import { nearestName, type KnownNames } from './nearest-name.js';
+} from '../../../core/ports/observer.ts';
+import { cut, excerptOf, legalName } from './excerpt.ts';
+import { nearestName, type KnownNames } from './nearest-name.ts';
 
 /** A send that a client got an error for. */
 export interface RefusedSend {

@@ -1,8 +1,8 @@
-import type { Clients } from '../access/clients.js';
-import { ANONYMOUS, clientIdOf, type Identity, type Shown } from '../access/identity.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { RefusedSend } from './refused-sends.js';
-import { UNKNOWN_HOST } from '../../../core/access/resource.js';
+import type { Clients } from '../access/clients.ts';
+import { ANONYMOUS, clientIdOf, type Identity, type Shown } from '../access/identity.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { RefusedSend } from './refused-sends.ts';
+import { UNKNOWN_HOST } from '../../../core/access/resource.ts';
 
 /** Reports a send that a transport has refused before any handler knew its client. Nothing is reported without valid credentials. */
 export function reportUnread(

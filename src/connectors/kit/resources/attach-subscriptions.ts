@@ -1,19 +1,19 @@
-import type { IdSource } from '../../../base/ids.js';
-import { asOwnChange } from '../../../core/access/own-authority.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Change } from '../../../core/registry/types.js';
-import type { Resource } from './resources.js';
-import { routesFrom } from '../../../core/queue-state.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { asOwnChange } from '../../../core/access/own-authority.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Change } from '../../../core/registry/types.ts';
+import type { Resource } from './resources.ts';
+import { routesFrom } from '../../../core/queue-state.ts';
 import {
   newInternalSubscription,
   sourceKindOf,
   INTERNAL_SUBSCRIPTION_KIND,
   internalSubscriptionsOfRoute,
   type StoredRoute,
-} from './route-records.js';
-import type { Clock } from '../../../base/clock.js';
-import { realSleep } from '../../../base/within.js';
+} from './route-records.ts';
+import type { Clock } from '../../../base/clock.ts';
+import { realSleep } from '../../../base/within.ts';
 
 /** How often, and how many times, the creator of a topic looks for a missing internal subscription. */
 const POLL = { ms: 20, max: 500 } as const;

@@ -1,5 +1,5 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 /** A message that was kept for inspection instead of being sent to a phone, a mailbox or a device. */
 export interface Capture {

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import { BrokerError } from '../../../core/errors.js';
-import type { DeclarationStep } from '../declaration-steps.js';
-import { deletionWarning, labelOf } from './resource-manager.js';
-import type { Actor, ConnectorResources, Definition, Resource } from './resources.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { DeclarationStep } from '../declaration-steps.ts';
+import { deletionWarning, labelOf } from './resource-manager.ts';
+import type { Actor, ConnectorResources, Definition, Resource } from './resources.ts';
 
 const CONFIGURATION: Actor = { client: undefined, senderId: 'configuration' };
 

@@ -1,9 +1,9 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { BrowsedMessage, Replacement } from '../../../core/browse-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { StoredMessage, Tags } from '../../../core/message.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import type { Resource } from './resources.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { BrowsedMessage, Replacement } from '../../../core/browse-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { StoredMessage, Tags } from '../../../core/message.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import type { Resource } from './resources.ts';
 
 /** A queue under its real name, with the resource that it belongs to, if any. */
 export interface QueuePlace {

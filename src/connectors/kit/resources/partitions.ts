@@ -1,9 +1,9 @@
 // The contract of protocols whose topics are divided into batch logs, and whose readers store how far they have read.
-import type { BatchLogs } from '../../../core/batch-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LogEvent, LogStats } from '../../../core/log-types.js';
-import type { Tags } from '../../../core/message.js';
-import type { Actor, Resource, ResourceCollection, ResourceLink } from './resources.js';
+import type { BatchLogs } from '../../../core/batch-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LogEvent, LogStats } from '../../../core/log-types.ts';
+import type { Tags } from '../../../core/message.ts';
+import type { Actor, Resource, ResourceCollection, ResourceLink } from './resources.ts';
 
 /** How the records of a kind with `Resource.partitions` are shown. */
 export interface RecordFormat {

@@ -1,5 +1,5 @@
 // What a connector tells the search for problems about its readers. It stays on its node. See docs/adr/0106.
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 /** A resource with the role `reader`, at one moment. */
 export interface ReaderSample {

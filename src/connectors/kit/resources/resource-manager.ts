@@ -1,11 +1,11 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.js';
-import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.js';
-import type { BodyDecoder } from '../decoding/body-decoder.js';
-import type { SchemaCatalog } from '../decoding/schema-catalog.js';
-import { readPage } from './listing.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement } from '../../../core/ports/placement.ts';
+import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.ts';
+import type { BodyDecoder } from '../decoding/body-decoder.ts';
+import type { SchemaCatalog } from '../decoding/schema-catalog.ts';
+import { readPage } from './listing.ts';
 import type {
   Actor,
   ConnectorResources,
@@ -15,13 +15,13 @@ import type {
   Resource,
   ResourceCollection,
   ResourceOperations,
-} from './resources.js';
-import { readShape } from '../../../input/schemas/read.js';
-import type { ChannelAddress } from './addresses.js';
-import { requireNeeds } from '../access/declarations.js';
-import { toPublish } from '../access/resource-needs.js';
-import { ANY_ACCESS } from '../../../core/access/resource.js';
-import type { ReaderQuery } from './partitions.js';
+} from './resources.ts';
+import { readShape } from '../../../input/schemas/read.ts';
+import type { ChannelAddress } from './addresses.ts';
+import { requireNeeds } from '../access/declarations.ts';
+import { toPublish } from '../access/resource-needs.ts';
+import { ANY_ACCESS } from '../../../core/access/resource.ts';
+import type { ReaderQuery } from './partitions.ts';
 
 /** Says which resource is meant. */
 type ResourceKey = Pick<Resource, 'kind' | 'id'>;

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { BrokerError } from '../../../core/errors.js';
-import type { Actor, ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
-import type { RouteEndpoint, InternalSubscription, InternalSubscriptionKey } from './route-endpoints.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Actor, ConnectorResources, Definition, Resource, ResourceOperations } from './resources.ts';
+import type { RouteEndpoint, InternalSubscription, InternalSubscriptionKey } from './route-endpoints.ts';
 
 const ROUTES: Actor = { client: undefined, senderId: 'route' };
 

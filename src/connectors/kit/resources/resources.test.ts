@@ -1,12 +1,12 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { applyOrFail } from '../declaration-steps.js';
-import { declarationsIn, resourceSteps } from './declarations.js';
-import { field, KEY_FIELD } from './resource-kinds.js';
-import { ResourceManager } from './resource-manager.js';
-import type { ConnectorResources, Definition, Resource, ResourceOperations } from './resources.js';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { applyOrFail } from '../declaration-steps.ts';
+import { declarationsIn, resourceSteps } from './declarations.ts';
+import { field, KEY_FIELD } from './resource-kinds.ts';
+import { ResourceManager } from './resource-manager.ts';
+import type { ConnectorResources, Definition, Resource, ResourceOperations } from './resources.ts';
 
 const KIND = 'test-feed';
 const FEED = { name: 'a', topic: 't', note: 'first' };

@@ -1,21 +1,21 @@
 import type * as v from 'valibot';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Tags } from '../../../core/message.js';
-import type { BodyDecoder } from '../decoding/body-decoder.js';
-import type { SchemaCatalog } from '../decoding/schema-catalog.js';
-import type { RunAsUser } from '../delivery/run-as-user.js';
-import type { PortableMessage } from '../portable/message.js';
-import type { MessageFormat } from './message-format.js';
-import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.js';
-import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.js';
-import { readPage } from './listing.js';
-import { nameOfKey } from '../access/namespaces.js';
-import type { KindDescription } from './resource-kinds.js';
-import type { PatternCompiler, RouteEndpoint } from './route-endpoints.js';
-import type { AddressReader } from './addresses.js';
-import type { MigrationSteps } from '../migration.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Tags } from '../../../core/message.ts';
+import type { BodyDecoder } from '../decoding/body-decoder.ts';
+import type { SchemaCatalog } from '../decoding/schema-catalog.ts';
+import type { RunAsUser } from '../delivery/run-as-user.ts';
+import type { PortableMessage } from '../portable/message.ts';
+import type { MessageFormat } from './message-format.ts';
+import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.ts';
+import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
+import { readPage } from './listing.ts';
+import { nameOfKey } from '../access/namespaces.ts';
+import type { KindDescription } from './resource-kinds.ts';
+import type { PatternCompiler, RouteEndpoint } from './route-endpoints.ts';
+import type { AddressReader } from './addresses.ts';
+import type { MigrationSteps } from '../migration.ts';
 
 /** How many registry entries `each` reads at a time. */
 const ENTRIES_PER_READ = 200;

@@ -1,11 +1,11 @@
 // What routes need from a kind of resource. See docs/adr/0061-routes-transfer.md.
-import type { Steps } from '../../../base/slices.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { StoredMessage } from '../../../core/message.js';
-import type { CannotTell } from '../decoding/filtered-body.js';
-import type { PortableMessage } from '../portable/message.js';
-import type { PortableWriter, WriterRequest } from '../portable/writer.js';
-import type { Resource } from './resources.js';
+import type { Steps } from '../../../base/slices.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { StoredMessage } from '../../../core/message.ts';
+import type { CannotTell } from '../decoding/filtered-body.ts';
+import type { PortableMessage } from '../portable/message.ts';
+import type { PortableWriter, WriterRequest } from '../portable/writer.ts';
+import type { Resource } from './resources.ts';
 
 /** Reads a message as the clients of `resource` see it. `channel` is the queue, message group or log that holds it. */
 export type PortableReader = (

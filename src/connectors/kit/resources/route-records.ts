@@ -1,9 +1,9 @@
 // What every node knows of routes and their internal subscriptions, from the registry alone.
-import type { IdSource } from '../../../base/ids.js';
-import type { BrokerView } from '../../../core/broker-api.js';
-import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../../core/channel-name.js';
-import type { RegistryIndex } from '../../../core/registry/types.js';
-import type { InternalSubscriptionKey } from './route-endpoints.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { BrokerView } from '../../../core/broker-api.ts';
+import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../../core/channel-name.ts';
+import type { RegistryIndex } from '../../../core/registry/types.ts';
+import type { InternalSubscriptionKey } from './route-endpoints.ts';
 
 /** The registry kind that remembers each internal subscription until it has been closed. */
 export const INTERNAL_SUBSCRIPTION_KIND = 'polymq.route-tap';

@@ -1,8 +1,8 @@
-import type { StepBudget } from '../../../base/step-budget.js';
-import type { AvroNode } from './avro-node.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import type { MessageData } from './message-data.js';
-import { SchemaError } from './schema-error.js';
+import type { StepBudget } from '../../../base/step-budget.ts';
+import type { AvroNode } from './avro-node.ts';
+import { SCHEMA_LIMITS } from './limits.ts';
+import type { MessageData } from './message-data.ts';
+import { SchemaError } from './schema-error.ts';
 
 /** A long has 64 bits, seven a byte. */
 const VARINT_BYTES_MAX = 10;

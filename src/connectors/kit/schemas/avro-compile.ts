@@ -1,9 +1,9 @@
 import type { Schema } from 'avsc';
-import { isObject } from '../../../base/json.js';
-import { avro } from '../on-demand.js';
-import { avroNodes, type AvroNode, type LinkedType } from './avro-node.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import { problemOf, SchemaError } from './schema-error.js';
+import { isObject } from '../../../base/json.ts';
+import { avro } from '../on-demand.ts';
+import { avroNodes, type AvroNode, type LinkedType } from './avro-node.ts';
+import { SCHEMA_LIMITS } from './limits.ts';
+import { problemOf, SchemaError } from './schema-error.ts';
 
 /**
  * The types of an Avro definition, the top-level one first. Throws `SchemaError`. Without `sizeMax`, no limit applies. The library only

@@ -1,7 +1,7 @@
-import { isObject } from '../../../base/json.js';
-import type { StepBudget } from '../../../base/step-budget.js';
-import type { AvroNode } from './avro-node.js';
-import { SCHEMA_LIMITS } from './limits.js';
+import { isObject } from '../../../base/json.ts';
+import type { StepBudget } from '../../../base/step-budget.ts';
+import type { AvroNode } from './avro-node.ts';
+import { SCHEMA_LIMITS } from './limits.ts';
 
 const INT_MIN = -(2 ** 31);
 const INT_MAX = 2 ** 31 - 1;

@@ -1,4 +1,4 @@
-import { isObject } from '../../../base/json.js';
+import { isObject } from '../../../base/json.ts';
 
 /** An Avro type with the lookup tables that validation needs. Parts that a kind of type does not have are empty. */
 export class AvroNode {

@@ -1,8 +1,8 @@
-import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
-import { unsignedOf, valueEnd, WIRE } from '../decoding/protobuf-fields.js';
-import type { AvroNode } from './avro-node.js';
-import { decodeString } from './decode-string.js';
-import { SchemaError } from './schema-error.js';
+import { shortestFloat, type JsonWriter } from '../decoding/json-writer.ts';
+import { unsignedOf, valueEnd, WIRE } from '../decoding/protobuf-fields.ts';
+import type { AvroNode } from './avro-node.ts';
+import { decodeString } from './decode-string.ts';
+import { SchemaError } from './schema-error.ts';
 
 /** The JSON for a value of a logical type, or undefined if the value is to be written as its underlying type. */
 type LogicalJson = (type: AvroNode, value: bigint | Buffer) => string | undefined;

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { SchemaError } from './schema-error.js';
+import { SchemaError } from './schema-error.ts';
 
 /** Throws `SchemaError` where `toString` would replace bytes. */
 export function decodeString(bytes: Buffer): string {

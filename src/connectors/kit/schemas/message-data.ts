@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { parseBodyJson, TooComplex } from '../../../base/body-json.js';
-import { StepBudget } from '../../../base/step-budget.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import { problemOf, SchemaError } from './schema-error.js';
+import { parseBodyJson, TooComplex } from '../../../base/body-json.ts';
+import { StepBudget } from '../../../base/step-budget.ts';
+import { SCHEMA_LIMITS } from './limits.ts';
+import { problemOf, SchemaError } from './schema-error.ts';
 
 /** The budget for validating this many bytes of messages against all candidate revisions. */
 export function validationBudget(bytes: number): StepBudget {

@@ -2,10 +2,10 @@ import { isUtf8 } from 'node:buffer';
 import { ScalarType, type DescField, type DescMessage } from '@bufbuild/protobuf';
 import { WireType } from '@bufbuild/protobuf/wire';
 import { FieldDescriptorProto_Label } from '@bufbuild/protobuf/wkt';
-import type { StepBudget } from '../../../base/step-budget.js';
-import { SCHEMA_LIMITS } from './limits.js';
-import type { MessageData } from './message-data.js';
-import { SchemaError } from './schema-error.js';
+import type { StepBudget } from '../../../base/step-budget.ts';
+import { SCHEMA_LIMITS } from './limits.ts';
+import type { MessageData } from './message-data.ts';
+import { SchemaError } from './schema-error.ts';
 
 const VARINT_BYTES_MAX = 10;
 /** Steps to check that a string with non-ASCII bytes is UTF-8, and to track the required fields of one message. */

@@ -1,6 +1,6 @@
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
-import { isObject } from '../../../base/json.js';
-import type { StepBudget } from '../../../base/step-budget.js';
+import { isObject } from '../../../base/json.ts';
+import type { StepBudget } from '../../../base/step-budget.ts';
 
 /** Steps that the library takes for one JSON value, and for one message apart from its fields. */
 const VALUE_STEPS = 12;

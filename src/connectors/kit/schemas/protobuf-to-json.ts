@@ -18,7 +18,7 @@ import {
   file_google_protobuf_timestamp,
   file_google_protobuf_wrappers,
 } from '@bufbuild/protobuf/wkt';
-import { shortestFloat, type JsonWriter } from '../decoding/json-writer.js';
+import { shortestFloat, type JsonWriter } from '../decoding/json-writer.ts';
 import {
   unsignedOf,
   valueEnd,
@@ -26,9 +26,9 @@ import {
   wireFieldsOf,
   type WireField,
   type WireFields,
-} from '../decoding/protobuf-fields.js';
-import { decodeString } from './decode-string.js';
-import { SchemaError } from './schema-error.js';
+} from '../decoding/protobuf-fields.ts';
+import { decodeString } from './decode-string.ts';
+import { SchemaError } from './schema-error.ts';
 
 /** The well-known types of any size that stand for their one field. The reader writes those that the library does not, in the same form. */
 const UNWRAPPED = /^(?:Struct|(?:List|String|Bytes)?Value)$/;

@@ -1,20 +1,20 @@
-import { realTime } from '../../../base/clock.js';
-import type { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { ConsumerSource } from '../../kit/delivery/consumer-source.js';
-import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.js';
-import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.js';
-import { formatBytes, NO_BODY } from '../../kit/portable/message.js';
-import type { InboxReader } from '../../kit/topic-bridge.js';
-import { expiryOf } from '../messages/message.js';
-import { fromPortable, isOpenTopic } from '../messages/portable.js';
-import type { Parts } from '../parts.js';
-import type { Publisher } from '../publishing/publisher.js';
-import type { Limits } from '../store/queues.js';
-import { INBOX_CHANNEL } from '../topics/names.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { isEmpty } from '../../../core/queue-state.js';
-import { targetOfQueue } from '../../kit/delivery/target-failures.js';
+import { realTime } from '../../../base/clock.ts';
+import type { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { ConsumerSource } from '../../kit/delivery/consumer-source.ts';
+import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.ts';
+import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.ts';
+import { formatBytes, NO_BODY } from '../../kit/portable/message.ts';
+import type { InboxReader } from '../../kit/topic-bridge.ts';
+import { expiryOf } from '../messages/message.ts';
+import { fromPortable, isOpenTopic } from '../messages/portable.ts';
+import type { Parts } from '../parts.ts';
+import type { Publisher } from '../publishing/publisher.ts';
+import type { Limits } from '../store/queues.ts';
+import { INBOX_CHANNEL } from '../topics/names.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import { isEmpty } from '../../../core/queue-state.ts';
+import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
 
 const MIB = 1024 * 1024;
 /** Beyond these, the exchange's publishers are refused as by any full queue. */

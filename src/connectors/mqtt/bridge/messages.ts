@@ -1,9 +1,9 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { BridgedCopies, BridgedExchange } from '../../kit/topic-bridge.js';
-import { secondsLeft } from '../messages/message.js';
-import { toPortable } from '../messages/portable.js';
-import type { CopySource } from '../publishing/copies.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { BridgedCopies, BridgedExchange } from '../../kit/topic-bridge.ts';
+import { secondsLeft } from '../messages/message.ts';
+import { toPortable } from '../messages/portable.ts';
+import type { CopySource } from '../publishing/copies.ts';
 
 /** The copies of a message for the exchange's queues. */
 export function exchangeCopiesOf(exchange: BridgedExchange, source: CopySource): BridgedCopies {

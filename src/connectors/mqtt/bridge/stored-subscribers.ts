@@ -1,12 +1,12 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { MqttConfig } from '../config.js';
-import { isOrdinary } from '../kubemq/topics.js';
-import { isOpenTopic } from '../messages/portable.js';
-import type { SessionRecord } from '../sessions/session.js';
-import type { ShareRecord } from '../sessions/shares.js';
-import { recordsWith } from '../store/queues.js';
-import { FilterTree } from '../topics/filter-tree.js';
-import { parseFilter } from '../topics/filters.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { MqttConfig } from '../config.ts';
+import { isOrdinary } from '../kubemq/topics.ts';
+import { isOpenTopic } from '../messages/portable.ts';
+import type { SessionRecord } from '../sessions/session.ts';
+import type { ShareRecord } from '../sessions/shares.ts';
+import { recordsWith } from '../store/queues.ts';
+import { FilterTree } from '../topics/filter-tree.ts';
+import { parseFilter } from '../topics/filters.ts';
 import {
   INBOX_CHANNEL,
   INTERNAL_SUBSCRIPTION_PREFIX,
@@ -14,7 +14,7 @@ import {
   QUEUE_KIND,
   SESSION_PREFIX,
   SHARE_PREFIX,
-} from '../topics/names.js';
+} from '../topics/names.ts';
 
 /** Tells, before the connector runs, whether a topic will have subscribers once it has restored and declared its resources. */
 export function storedSubscribers(config: MqttConfig, registry: RegistryView): (topic: string) => boolean {

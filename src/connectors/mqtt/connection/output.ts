@@ -1,9 +1,9 @@
 import type { Duplex } from 'node:stream';
-import { holderOf, type Holder } from '../../../base/memory/holder.js';
-import { NO_OUTPUT } from '../../../base/memory/output-progress.js';
-import type { Traffic } from '../counters.js';
-import { writeOutput } from '../../../transport/net/socket-memory.js';
-import { scopeOf, type Scope } from '../../../transport/net/connection-scope.js';
+import { holderOf, type Holder } from '../../../base/memory/holder.ts';
+import { NO_OUTPUT } from '../../../base/memory/output-progress.ts';
+import type { Traffic } from '../counters.ts';
+import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { scopeOf, type Scope } from '../../../transport/net/connection-scope.ts';
 
 /** Packets are written when this many bytes have come together, and otherwise at the end of the event loop's turn. */
 const BATCH_BYTES = 64 * 1024;

@@ -1,8 +1,8 @@
-import type { SessionContext } from '../../kit/hosting/protocol.js';
-import type { Shared } from '../shared.js';
-import type { Subscribe, Version } from '../wire/packets.js';
-import type { Output } from './output.js';
-import type { Replies } from './replies.js';
+import type { SessionContext } from '../../kit/hosting/protocol.ts';
+import type { Shared } from '../shared.ts';
+import type { Subscribe, Version } from '../wire/packets.ts';
+import type { Output } from './output.ts';
+import type { Replies } from './replies.ts';
 
 /** What the operations of a connected client may do with its connection. The handshake and the reading of packets are not part of it. */
 export interface PeerConnection {

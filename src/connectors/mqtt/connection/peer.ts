@@ -1,16 +1,16 @@
-import type { Drop } from '../../../core/drop-reasons.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import { connectionOf } from '../../../transport/net/consumer-connection.js';
-import type { DirectCopy } from '../publishing/copies.js';
-import type { Link } from '../sessions/link.js';
-import type { MqttSession } from '../sessions/session.js';
-import { topicChannel } from '../topics/names.js';
-import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../wire/encode.js';
-import type { Acknowledgement, Connect, Publish } from '../wire/packets.js';
-import { MqttError, protocolError, REASON } from '../wire/reasons.js';
-import type { PeerConnection } from './peer-connection.js';
-import { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import type { ConsumerConnection } from '../../../core/ports/observer.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { connectionOf } from '../../../transport/net/consumer-connection.ts';
+import type { DirectCopy } from '../publishing/copies.ts';
+import type { Link } from '../sessions/link.ts';
+import type { MqttSession } from '../sessions/session.ts';
+import { topicChannel } from '../topics/names.ts';
+import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../wire/encode.ts';
+import type { Acknowledgement, Connect, Publish } from '../wire/packets.ts';
+import { MqttError, protocolError, REASON } from '../wire/reasons.ts';
+import type { PeerConnection } from './peer-connection.ts';
+import { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 
 const TOO_SLOW: Drop = {
   dropReason: 'slow-subscriber',

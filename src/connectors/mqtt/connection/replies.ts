@@ -1,4 +1,4 @@
-import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.ts';
 
 /** A connection stops reading while this much of its input is being stored. */
 const PENDING_MAX = { count: 4096, bytes: 16 * 1024 * 1024, extraCopies: 4096 };

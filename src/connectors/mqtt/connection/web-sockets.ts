@@ -1,8 +1,8 @@
-import type { OpenSession, PortContext } from '../../kit/hosting/protocol.js';
-import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.js';
-import type { Shared } from '../shared.js';
-import { packetEnd } from '../wire/framing.js';
-import { Connection } from './connection.js';
+import type { OpenSession, PortContext } from '../../kit/hosting/protocol.ts';
+import { webSocketSessions } from '../../kit/hosting/web-socket-sessions.ts';
+import type { Shared } from '../shared.ts';
+import { packetEnd } from '../wire/framing.ts';
+import { Connection } from './connection.ts';
 
 /** A WebSocket message may hold several packets, so it may be this much larger than one. */
 const MESSAGE_MARGIN_BYTES = 1024 * 1024;

@@ -1,8 +1,8 @@
 /** KubeMQ's topic grammar: the first level chooses the pattern, and the other levels, joined with dots, name the channel. */
-import { channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import type { MqttConfig } from '../config.js';
-import { MqttError } from '../wire/reasons.js';
+import { channelNameProblem, type ChannelName } from '../../../core/channel-name.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import type { MqttConfig } from '../config.ts';
+import { MqttError } from '../wire/reasons.ts';
 
 export const REPLY_PREFIX = '$reply/';
 

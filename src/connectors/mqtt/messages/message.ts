@@ -1,12 +1,12 @@
 /** An application message, and how its copies are stored in queues. */
-import { bufferOf } from '../../../base/bytes.js';
-import type { Origin, StoredMessage } from '../../../core/message.js';
-import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
-import { topicProblem, textProblem } from '../topics/filters.js';
-import { isReserved } from '../topics/reserved.js';
-import { FIELD_BYTES_MAX, Fields, withValidCharacters } from '../wire/fields.js';
-import { NO_BYTES, type Qos } from '../wire/packets.js';
-import { encodeProperties, type UserProperty } from '../wire/properties.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import type { Origin, StoredMessage } from '../../../core/message.ts';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.ts';
+import { topicProblem, textProblem } from '../topics/filters.ts';
+import { isReserved } from '../topics/reserved.ts';
+import { FIELD_BYTES_MAX, Fields, withValidCharacters } from '../wire/fields.ts';
+import { NO_BYTES, type Qos } from '../wire/packets.ts';
+import { encodeProperties, type UserProperty } from '../wire/properties.ts';
 
 export const ORIGIN_PROTOCOL = 'mqtt';
 /** The tag under which other protocols see a message's topic, and with which they can choose one. */

@@ -1,6 +1,6 @@
 /** A message with a note in one buffer, as retained messages and wills are stored. */
-import { bufferOf } from '../../../base/bytes.js';
-import { NO_IDS, originOf, readOrigin, type Message } from './message.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import { NO_IDS, originOf, readOrigin, type Message } from './message.ts';
 
 const LENGTHS_BYTES = 8;
 

@@ -1,5 +1,5 @@
 /** The conversions between MQTT's messages and portable ones, for routes, the admin API and the bridge to an exchange. */
-import type { Origin } from '../../../core/message.js';
+import type { Origin } from '../../../core/message.ts';
 import {
   encodeKey,
   formatBytes,
@@ -7,13 +7,13 @@ import {
   readPlain,
   textAttributes,
   type PortableMessage,
-} from '../../kit/portable/message.js';
-import type { PortableReader } from '../../kit/resources/route-endpoints.js';
-import { textProblem, topicProblem } from '../topics/filters.js';
-import { isReserved } from '../topics/reserved.js';
-import { FIELD_BYTES_MAX, withValidCharacters } from '../wire/fields.js';
-import { encodeProperties, readForwarded } from '../wire/properties.js';
-import { ORIGIN_PROTOCOL, readOrigin, userPropertiesOf, type Message } from './message.js';
+} from '../../kit/portable/message.ts';
+import type { PortableReader } from '../../kit/resources/route-endpoints.ts';
+import { textProblem, topicProblem } from '../topics/filters.ts';
+import { isReserved } from '../topics/reserved.ts';
+import { FIELD_BYTES_MAX, withValidCharacters } from '../wire/fields.ts';
+import { encodeProperties, readForwarded } from '../wire/properties.ts';
+import { ORIGIN_PROTOCOL, readOrigin, userPropertiesOf, type Message } from './message.ts';
 
 export function isTopic(text: string): boolean {
   return textProblem(text, topicProblem) === undefined;

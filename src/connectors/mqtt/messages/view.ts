@@ -1,19 +1,19 @@
 /** How other protocols, traces and operators see MQTT's messages. */
-import type { StoredMessage, Tags, Translator } from '../../../core/message.js';
+import type { StoredMessage, Tags, Translator } from '../../../core/message.ts';
 import {
   PLAIN_VIEW,
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
   type ContentDetails,
-} from '../../../core/ports/observer.js';
-import { textAttributes } from '../../kit/portable/message.js';
-import { editTags, keptFields, type MessageFormat } from '../../kit/resources/message-format.js';
-import { INBOX_CHANNEL, STATE_CHANNEL } from '../topics/names.js';
-import { NO_BYTES } from '../wire/packets.js';
-import { readForwarded } from '../wire/properties.js';
-import { ORIGIN_PROTOCOL, originOf, readOrigin, TOPIC_TAG, type Copy, type Message } from './message.js';
-import { fromPortable, toPortable } from './portable.js';
+} from '../../../core/ports/observer.ts';
+import { textAttributes } from '../../kit/portable/message.ts';
+import { editTags, keptFields, type MessageFormat } from '../../kit/resources/message-format.ts';
+import { INBOX_CHANNEL, STATE_CHANNEL } from '../topics/names.ts';
+import { NO_BYTES } from '../wire/packets.ts';
+import { readForwarded } from '../wire/properties.ts';
+import { ORIGIN_PROTOCOL, originOf, readOrigin, TOPIC_TAG, type Copy, type Message } from './message.ts';
+import { fromPortable, toPortable } from './portable.ts';
 
 const DETAILS: ContentDetails = {
   propertyAliases: { retained: 'retain', correlationData: 'correlationData' },

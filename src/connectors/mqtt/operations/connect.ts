@@ -1,16 +1,16 @@
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Connection } from '../connection/connection.js';
-import { Peer } from '../connection/peer.js';
-import { NEVER } from '../config.js';
-import { requireTopics } from '../publishing/incoming.js';
-import type { Will } from '../publishing/wills.js';
-import { PREFIX } from '../topics/names.js';
-import { encodeConnack } from '../wire/encode.js';
-import type { Connect } from '../wire/packets.js';
-import { MqttError, REASON } from '../wire/reasons.js';
-import type { Credentials, Logins } from '../../kit/access/logins.js';
-import { qualifiedName } from '../../../core/access/groups.js';
-import { sessionIdOf } from '../sessions/session-ids.js';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { Connection } from '../connection/connection.ts';
+import { Peer } from '../connection/peer.ts';
+import { NEVER } from '../config.ts';
+import { requireTopics } from '../publishing/incoming.ts';
+import type { Will } from '../publishing/wills.ts';
+import { PREFIX } from '../topics/names.ts';
+import { encodeConnack } from '../wire/encode.ts';
+import type { Connect } from '../wire/packets.ts';
+import { MqttError, REASON } from '../wire/reasons.ts';
+import type { Credentials, Logins } from '../../kit/access/logins.ts';
+import { qualifiedName } from '../../../core/access/groups.ts';
+import { sessionIdOf } from '../sessions/session-ids.ts';
 
 /** Section 3.1. */
 export async function connect(connection: Connection, packet: Connect): Promise<void> {

@@ -1,6 +1,6 @@
-import type { Peer } from '../connection/peer.js';
-import type { Disconnect } from '../wire/packets.js';
-import { protocolError, REASON } from '../wire/reasons.js';
+import type { Peer } from '../connection/peer.ts';
+import type { Disconnect } from '../wire/packets.ts';
+import { protocolError, REASON } from '../wire/reasons.ts';
 
 /** Section 3.14. */
 export function disconnect(

@@ -1,13 +1,13 @@
-import { connect } from './connect.js';
-import { disconnect } from './disconnect.js';
-import { pingreq } from './pingreq.js';
-import { puback } from './puback.js';
-import { pubcomp } from './pubcomp.js';
-import { publish } from './publish.js';
-import { pubrec } from './pubrec.js';
-import { pubrel } from './pubrel.js';
-import { subscribe } from './subscribe.js';
-import { unsubscribe } from './unsubscribe.js';
+import { connect } from './connect.ts';
+import { disconnect } from './disconnect.ts';
+import { pingreq } from './pingreq.ts';
+import { puback } from './puback.ts';
+import { pubcomp } from './pubcomp.ts';
+import { publish } from './publish.ts';
+import { pubrec } from './pubrec.ts';
+import { pubrel } from './pubrel.ts';
+import { subscribe } from './subscribe.ts';
+import { unsubscribe } from './unsubscribe.ts';
 
 /** By packet type. An operation that throws ends the connection, with the error's reason code. */
 export const OPERATIONS = {

@@ -1,5 +1,5 @@
-import type { Peer } from '../connection/peer.js';
-import { PINGRESP } from '../wire/encode.js';
+import type { Peer } from '../connection/peer.ts';
+import { PINGRESP } from '../wire/encode.ts';
 
 /** Section 3.12. It does not wait for earlier publishes, so that a slow disk does not look like a dead connection. */
 export function pingreq({ connection }: Peer): undefined {

@@ -1,18 +1,18 @@
-import { BrokerError } from '../../../core/errors.js';
-import { dropsConnection } from '../../../core/ports/faults.js';
-import type { Peer } from '../connection/peer.js';
-import { mqttErrorOf } from '../errors.js';
-import { expiryOf, type Message } from '../messages/message.js';
-import { reportRefused, requireTopics } from '../publishing/incoming.js';
-import { PRESENT } from '../sessions/deliveries.js';
-import { putState } from '../store/state-map.js';
-import { encodeAcknowledgement } from '../wire/encode.js';
-import type { Publish } from '../wire/packets.js';
-import { MqttError, REASON } from '../wire/reasons.js';
-import type { PublishGrant } from '../../../core/access/grants.js';
-import { requireUnreserved } from '../topics/reserved.js';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.js';
-import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { dropsConnection } from '../../../core/ports/faults.ts';
+import type { Peer } from '../connection/peer.ts';
+import { mqttErrorOf } from '../errors.ts';
+import { expiryOf, type Message } from '../messages/message.ts';
+import { reportRefused, requireTopics } from '../publishing/incoming.ts';
+import { PRESENT } from '../sessions/deliveries.ts';
+import { putState } from '../store/state-map.ts';
+import { encodeAcknowledgement } from '../wire/encode.ts';
+import type { Publish } from '../wire/packets.ts';
+import { MqttError, REASON } from '../wire/reasons.ts';
+import type { PublishGrant } from '../../../core/access/grants.ts';
+import { requireUnreserved } from '../topics/reserved.ts';
+import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
 export function publish(peer: Peer, packet: Publish): Promise<void> | undefined {

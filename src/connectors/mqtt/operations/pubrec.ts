@@ -1,6 +1,6 @@
-import type { Peer } from '../connection/peer.js';
-import type { Acknowledgement } from '../wire/packets.js';
-import { FIRST_FAILURE, REASON } from '../wire/reasons.js';
+import type { Peer } from '../connection/peer.ts';
+import type { Acknowledgement } from '../wire/packets.ts';
+import { FIRST_FAILURE, REASON } from '../wire/reasons.ts';
 
 /** Section 3.5. */
 export function pubrec(peer: Peer, { packetId, reason }: Acknowledgement): undefined {

@@ -1,7 +1,7 @@
-import type { BrokerError } from '../../../core/errors.js';
-import type { Peer } from '../connection/peer.js';
-import type { Acknowledgement } from '../wire/packets.js';
-import { REASON } from '../wire/reasons.js';
+import type { BrokerError } from '../../../core/errors.ts';
+import type { Peer } from '../connection/peer.ts';
+import type { Acknowledgement } from '../wire/packets.ts';
+import { REASON } from '../wire/reasons.ts';
 
 /** Section 3.6. The PUBCOMP waits until the identifier is free in the store too, or a restart would take its next message for a repeat. */
 export function pubrel(peer: Peer, { packetId }: Acknowledgement): undefined {

@@ -1,12 +1,12 @@
-import { inSlices } from '../../../base/slices.js';
-import type { Peer } from '../connection/peer.js';
-import { isInternalError, mqttErrorOf } from '../errors.js';
-import { NO_IDS } from '../messages/message.js';
-import type { Subscription } from '../publishing/subscriber.js';
-import { filterProblem, parseFilter } from '../topics/filters.js';
-import { encodeSuback } from '../wire/encode.js';
-import type { Subscribe, SubscribeRequest } from '../wire/packets.js';
-import { malformed, protocolError } from '../wire/reasons.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { Peer } from '../connection/peer.ts';
+import { isInternalError, mqttErrorOf } from '../errors.ts';
+import { NO_IDS } from '../messages/message.ts';
+import type { Subscription } from '../publishing/subscriber.ts';
+import { filterProblem, parseFilter } from '../topics/filters.ts';
+import { encodeSuback } from '../wire/encode.ts';
+import type { Subscribe, SubscribeRequest } from '../wire/packets.ts';
+import { malformed, protocolError } from '../wire/reasons.ts';
 
 /** The subscriptions of one SUBSCRIBE. */
 interface Requested {

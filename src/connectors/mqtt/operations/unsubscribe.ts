@@ -1,9 +1,9 @@
-import { inSlices } from '../../../base/slices.js';
-import type { Peer } from '../connection/peer.js';
-import { filterProblem } from '../topics/filters.js';
-import { encodeUnsuback } from '../wire/encode.js';
-import type { Unsubscribe } from '../wire/packets.js';
-import { malformed, REASON } from '../wire/reasons.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { Peer } from '../connection/peer.ts';
+import { filterProblem } from '../topics/filters.ts';
+import { encodeUnsuback } from '../wire/encode.ts';
+import type { Unsubscribe } from '../wire/packets.ts';
+import { malformed, REASON } from '../wire/reasons.ts';
 
 /** Section 3.10. Messages that are queued for the session already are still delivered. */
 export async function unsubscribe(

@@ -1,8 +1,8 @@
-import type { OutgoingMessage, Provenance } from '../../../core/message.js';
-import { originOf, secondsLeft, type CopyOptions, type Message } from '../messages/message.js';
-import { encodePublish, type OutgoingPublish } from '../wire/encode.js';
-import type { Version } from '../wire/packets.js';
-import type { Subscriber } from './subscriber.js';
+import type { OutgoingMessage, Provenance } from '../../../core/message.ts';
+import { originOf, secondsLeft, type CopyOptions, type Message } from '../messages/message.ts';
+import { encodePublish, type OutgoingPublish } from '../wire/encode.ts';
+import type { Version } from '../wire/packets.ts';
+import type { Subscriber } from './subscriber.ts';
 
 /** What all queued copies of a message have in common. */
 export interface CopySource {

@@ -1,11 +1,11 @@
 /** The checks and reports that a client's PUBLISH and its will share. */
-import type { Peer } from '../connection/peer.js';
-import type { Message } from '../messages/message.js';
-import { contentOf } from '../messages/view.js';
-import { topicProblem } from '../topics/filters.js';
-import { topicChannel } from '../topics/names.js';
-import type { Properties } from '../wire/properties.js';
-import { protocolError } from '../wire/reasons.js';
+import type { Peer } from '../connection/peer.ts';
+import type { Message } from '../messages/message.ts';
+import { contentOf } from '../messages/view.ts';
+import { topicProblem } from '../topics/filters.ts';
+import { topicChannel } from '../topics/names.ts';
+import type { Properties } from '../wire/properties.ts';
+import { protocolError } from '../wire/reasons.ts';
 
 /** Throws a protocol error for a topic or a response topic that is empty or has wildcards. */
 export function requireTopics(topic: string, { responseTopic }: Properties): void {

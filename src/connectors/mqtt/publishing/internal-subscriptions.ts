@@ -1,19 +1,19 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { InternalSubscription, InternalSubscriptionKey } from '../../kit/resources/route-endpoints.js';
-import type { Parts } from '../parts.js';
-import { requireUsableFilter } from '../topics/usable-filter.js';
-import { recordsWith } from '../store/queues.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { InternalSubscription, InternalSubscriptionKey } from '../../kit/resources/route-endpoints.ts';
+import type { Parts } from '../parts.ts';
+import { requireUsableFilter } from '../topics/usable-filter.ts';
+import { recordsWith } from '../store/queues.ts';
 import {
   PREFIX,
   QUEUE_KIND,
   INTERNAL_SUBSCRIPTION_PREFIX,
   internalSubscriptionChannel,
   topicChannel,
-} from '../topics/names.js';
-import { copyingAll, type Subscriber, type Subscription } from './subscriber.js';
-import type { StoredMessage } from '../../../core/message.js';
-import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.js';
-import { clientOfOwner, principalOfOwner } from '../../../core/access/owner.js';
+} from '../topics/names.ts';
+import { copyingAll, type Subscriber, type Subscription } from './subscriber.ts';
+import type { StoredMessage } from '../../../core/message.ts';
+import { ORIGIN_PROTOCOL, readOrigin } from '../messages/message.ts';
+import { clientOfOwner, principalOfOwner } from '../../../core/access/owner.ts';
 
 interface InternalSubscriptionRecord {
   readonly filter: string;

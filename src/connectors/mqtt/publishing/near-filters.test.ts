@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { nearMiss } from './near-filters.js';
+import { nearMiss } from './near-filters.ts';
 
 it.each([
   ['home/+', 'home/kitchen/temp', 'more levels'],

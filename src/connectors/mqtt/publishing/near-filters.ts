@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { MissedRoute, MissedRoutes } from '../../../core/ports/observer.js';
-import { closestName } from '../../../input/files/suggest.js';
-import { matcherOf } from '../topics/filters.js';
-import type { SubscriptionTree } from './subscriber.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { MissedRoute, MissedRoutes } from '../../../core/ports/observer.ts';
+import { closestName } from '../../../input/files/suggest.ts';
+import { matcherOf } from '../topics/filters.ts';
+import type { SubscriptionTree } from './subscriber.ts';
 
 /** The filters that a traced publish is compared with. */
 const FILTERS_MAX = 500;

@@ -1,18 +1,18 @@
-import type { Drop } from '../../../core/drop-reasons.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { InjectedFault } from '../../../core/ports/faults.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import type { Destination } from '../../kit/resources/resources.js';
-import type { BridgedCopies } from '../../kit/topic-bridge.js';
-import { exchangeCopiesOf, fullQueueError } from '../bridge/messages.js';
-import type { Parts } from '../parts.js';
-import type { Message } from '../messages/message.js';
-import type { Link } from '../sessions/link.js';
-import type { RetainedChange } from '../store/retained.js';
-import { topicChannel } from '../topics/names.js';
-import { DirectCopy, queuedCopy, type CopySource, QueuedCopies } from './copies.js';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { InjectedFault } from '../../../core/ports/faults.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { Destination } from '../../kit/resources/resources.ts';
+import type { BridgedCopies } from '../../kit/topic-bridge.ts';
+import { exchangeCopiesOf, fullQueueError } from '../bridge/messages.ts';
+import type { Parts } from '../parts.ts';
+import type { Message } from '../messages/message.ts';
+import type { Link } from '../sessions/link.ts';
+import type { RetainedChange } from '../store/retained.ts';
+import { topicChannel } from '../topics/names.ts';
+import { DirectCopy, queuedCopy, type CopySource, QueuedCopies } from './copies.ts';
 import {
   qosFor,
   subscriptionsFor,
@@ -20,17 +20,17 @@ import {
   type Subscription,
   optionsFor,
   type SubscriptionTree,
-} from './subscriber.js';
-import { PublishTrace } from './trace.js';
-import type { Writer } from '../store/writer.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import type { PublishGrant } from '../../../core/access/grants.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { NearFilters } from './near-filters.js';
-import type { Qos } from '../wire/packets.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { MQTT_RIGHTS } from '../topics/declarations.js';
-import { NO_HOST } from '../../../core/access/resource.js';
+} from './subscriber.ts';
+import { PublishTrace } from './trace.ts';
+import type { Writer } from '../store/writer.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import type { PublishGrant } from '../../../core/access/grants.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { NearFilters } from './near-filters.ts';
+import type { Qos } from '../wire/packets.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { MQTT_RIGHTS } from '../topics/declarations.ts';
+import { NO_HOST } from '../../../core/access/resource.ts';
 
 export interface Publication {
   readonly message: Message;

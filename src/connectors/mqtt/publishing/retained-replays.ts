@@ -1,10 +1,10 @@
-import { realTime } from '../../../base/clock.js';
-import { Slice, type Steps } from '../../../base/slices.js';
-import type { Parts } from '../parts.js';
-import type { Link } from '../sessions/link.js';
-import type { MqttSession } from '../sessions/session.js';
-import type { Publisher } from './publisher.js';
-import { qosFor, type Subscription } from './subscriber.js';
+import { realTime } from '../../../base/clock.ts';
+import { Slice, type Steps } from '../../../base/slices.ts';
+import type { Parts } from '../parts.ts';
+import type { Link } from '../sessions/link.ts';
+import type { MqttSession } from '../sessions/session.ts';
+import type { Publisher } from './publisher.ts';
+import { qosFor, type Subscription } from './subscriber.ts';
 
 /** Retained messages fill only this part of a session's queue, so that the rest stays free for live messages. */
 const QUEUE_PART = 1 / 2;

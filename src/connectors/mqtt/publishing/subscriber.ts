@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { CopyOptions, Message } from '../messages/message.js';
-import type { Link } from '../sessions/link.js';
-import type { FilterTree } from '../topics/filter-tree.js';
-import type { Qos } from '../wire/packets.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { CopyOptions, Message } from '../messages/message.ts';
+import type { Link } from '../sessions/link.ts';
+import type { FilterTree } from '../topics/filter-tree.ts';
+import type { Qos } from '../wire/packets.ts';
 
 /** What gets copies of messages: a session, a shared subscription, or a route's internal subscription. */
 export interface Subscriber {

@@ -1,14 +1,14 @@
-import { residentBytes } from '../../../base/memory/usage.js';
-import { realTime, type Timer } from '../../../base/clock.js';
-import { inSlices } from '../../../base/slices.js';
-import type { Parts } from '../parts.js';
-import type { Link } from '../sessions/link.js';
-import type { Sessions } from '../sessions/sessions.js';
-import type { Shares } from '../sessions/shares.js';
-import { matcherOf } from '../topics/filters.js';
-import { NO_BYTES } from '../wire/packets.js';
-import { DirectCopy } from './copies.js';
-import { subscriptionsFor, type Subscription } from './subscriber.js';
+import { residentBytes } from '../../../base/memory/usage.ts';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import { inSlices } from '../../../base/slices.ts';
+import type { Parts } from '../parts.ts';
+import type { Link } from '../sessions/link.ts';
+import type { Sessions } from '../sessions/sessions.ts';
+import type { Shares } from '../sessions/shares.ts';
+import { matcherOf } from '../topics/filters.ts';
+import { NO_BYTES } from '../wire/packets.ts';
+import { DirectCopy } from './copies.ts';
+import { subscriptionsFor, type Subscription } from './subscriber.ts';
 
 const ROOT = '$SYS/';
 const PREFIX = '$SYS/broker/';

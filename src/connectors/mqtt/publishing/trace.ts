@@ -1,10 +1,10 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Provenance } from '../../../core/message.js';
-import type { DropEvent, MessageEvent, MessageEvents, MissedRoutes } from '../../../core/ports/observer.js';
-import type { Message } from '../messages/message.js';
-import { contentOf } from '../messages/view.js';
-import { INBOX_CHANNEL, topicChannel } from '../topics/names.js';
-import type { Subscriber } from './subscriber.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Provenance } from '../../../core/message.ts';
+import type { DropEvent, MessageEvent, MessageEvents, MissedRoutes } from '../../../core/ports/observer.ts';
+import type { Message } from '../messages/message.ts';
+import { contentOf } from '../messages/view.ts';
+import { INBOX_CHANNEL, topicChannel } from '../topics/names.ts';
+import type { Subscriber } from './subscriber.ts';
 
 /** The subscribers that get events of their own about copies that no queue holds. One more event says that there were others. */
 const SUBSCRIBERS_MAX = 100;

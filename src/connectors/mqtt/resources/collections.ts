@@ -1,23 +1,23 @@
 /** The resources as the admin API reads them. Sessions and shared subscriptions come from the store, and topics from the running connector. */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../../base/bytes.js';
-import { nameOf } from '../../../core/access/principal.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type {
   ConnectorResources,
   Resource,
   ResourceCollection,
   ResourceLink,
-} from '../../kit/resources/resources.js';
-import { NEVER } from '../config.js';
-import { readPortable } from '../messages/portable.js';
-import { attributesOf, FORMAT } from '../messages/view.js';
-import type { Services } from '../services.js';
-import type { SessionRecord } from '../sessions/session.js';
-import type { ShareRecord } from '../sessions/shares.js';
-import { recordsWith } from '../store/queues.js';
-import type { RetainedMessage } from '../store/retained.js';
+} from '../../kit/resources/resources.ts';
+import { NEVER } from '../config.ts';
+import { readPortable } from '../messages/portable.ts';
+import { attributesOf, FORMAT } from '../messages/view.ts';
+import type { Services } from '../services.ts';
+import type { SessionRecord } from '../sessions/session.ts';
+import type { ShareRecord } from '../sessions/shares.ts';
+import { recordsWith } from '../store/queues.ts';
+import type { RetainedMessage } from '../store/retained.ts';
 import {
   filterProblem,
   hasWildcards,
@@ -25,7 +25,7 @@ import {
   parseSubscription,
   sharedFilter,
   textProblem,
-} from '../topics/filters.js';
+} from '../topics/filters.ts';
 import {
   INBOX_CHANNEL,
   keyOf,
@@ -38,11 +38,11 @@ import {
   INTERNAL_SUBSCRIPTION_PREFIX,
   topicChannel,
   topicOfChannel,
-} from '../topics/names.js';
-import { readForwarded } from '../wire/properties.js';
-import { DESCRIPTIONS, RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
-import { nameProblem, sessionIdOf, sharedSubscriptionIdOf } from './route-names.js';
-import { readAddress } from '../topics/addresses.js';
+} from '../topics/names.ts';
+import { readForwarded } from '../wire/properties.ts';
+import { DESCRIPTIONS, RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.ts';
+import { nameProblem, sessionIdOf, sharedSubscriptionIdOf } from './route-names.ts';
+import { readAddress } from '../topics/addresses.ts';
 
 type Kind = keyof typeof DESCRIPTIONS;
 

@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../kit/resources/resource-kinds.ts';
 
 export const TOPIC = 'mqtt-topic';
 export const RETAINED = 'mqtt-retained';

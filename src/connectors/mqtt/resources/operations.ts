@@ -1,13 +1,13 @@
-import { BrokerError } from '../../../core/errors.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { textAttributes, type PropertyName } from '../../kit/portable/message.js';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { textAttributes, type PropertyName } from '../../kit/portable/message.ts';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
   type Actor,
   type ConnectorResources,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
+} from '../../kit/resources/resources.ts';
 import {
   retainedDefinition,
   sessionDefinition,
@@ -16,27 +16,27 @@ import {
   type RetainedDefinition,
   type SessionDefinition,
   type ShareDefinition,
-} from '../config.js';
-import { refuseProblem } from '../errors.js';
-import { NO_IDS, type Message, ORIGIN_PROTOCOL } from '../messages/message.js';
-import { pack } from '../messages/packed.js';
-import { requireUnreserved } from '../topics/reserved.js';
-import { readPortable, isTopic } from '../messages/portable.js';
-import type { Services } from '../services.js';
-import { requireUsableFilter } from '../topics/usable-filter.js';
-import { parseFilter, sharedFilter, textProblem } from '../topics/filters.js';
-import { sessionChannel, shareChannel, topicOfChannel, STATE_CHANNEL } from '../topics/names.js';
-import { NO_BYTES, type Qos } from '../wire/packets.js';
-import { readResources } from './collections.js';
-import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.js';
-import { messageOf, previewOf, publishAs, publisherOf, checkedMessage } from './publish.js';
-import { nameProblem } from './route-names.js';
-import { ownBrokerOf } from '../../../core/access/own-authority.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { toManage } from '../topics/declarations.js';
-import type { Copies, PortableWriter, WriterRequest } from '../../kit/portable/writer.js';
-import type { Publication } from '../publishing/publisher.js';
-import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.js';
+} from '../config.ts';
+import { refuseProblem } from '../errors.ts';
+import { NO_IDS, type Message, ORIGIN_PROTOCOL } from '../messages/message.ts';
+import { pack } from '../messages/packed.ts';
+import { requireUnreserved } from '../topics/reserved.ts';
+import { readPortable, isTopic } from '../messages/portable.ts';
+import type { Services } from '../services.ts';
+import { requireUsableFilter } from '../topics/usable-filter.ts';
+import { parseFilter, sharedFilter, textProblem } from '../topics/filters.ts';
+import { sessionChannel, shareChannel, topicOfChannel, STATE_CHANNEL } from '../topics/names.ts';
+import { NO_BYTES, type Qos } from '../wire/packets.ts';
+import { readResources } from './collections.ts';
+import { RETAINED, SESSION, SHARE, shareIdOf, TOPIC } from './kinds.ts';
+import { messageOf, previewOf, publishAs, publisherOf, checkedMessage } from './publish.ts';
+import { nameProblem } from './route-names.ts';
+import { ownBrokerOf } from '../../../core/access/own-authority.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { toManage } from '../topics/declarations.ts';
+import type { Copies, PortableWriter, WriterRequest } from '../../kit/portable/writer.ts';
+import type { Publication } from '../publishing/publisher.ts';
+import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.ts';
 
 export function runningResources(services: Services): ConnectorResources {
   const stored = readResources(ownBrokerOf(services.parts), true, services);

@@ -1,5 +1,5 @@
-import { BrokerError, invalidArgument } from '../../../core/errors.js';
-import type { PortableMessage } from '../../kit/portable/message.js';
+import { BrokerError, invalidArgument } from '../../../core/errors.ts';
+import type { PortableMessage } from '../../kit/portable/message.ts';
 import {
   rejectGroups,
   type Actor,
@@ -7,17 +7,17 @@ import {
   type Preview,
   type Publish,
   type PublishRequest,
-} from '../../kit/resources/resources.js';
-import { refuseProblem } from '../errors.js';
-import { expiryOf, TOPIC_TAG, type Message } from '../messages/message.js';
-import { fromPortable } from '../messages/portable.js';
-import type { Services } from '../services.js';
-import { textProblem, topicProblem } from '../topics/filters.js';
-import { requireUnreserved } from '../topics/reserved.js';
-import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.js';
-import type { Qos } from '../wire/packets.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { MQTT_RIGHTS } from '../topics/declarations.js';
+} from '../../kit/resources/resources.ts';
+import { refuseProblem } from '../errors.ts';
+import { expiryOf, TOPIC_TAG, type Message } from '../messages/message.ts';
+import { fromPortable } from '../messages/portable.ts';
+import type { Services } from '../services.ts';
+import { textProblem, topicProblem } from '../topics/filters.ts';
+import { requireUnreserved } from '../topics/reserved.ts';
+import { FIELD_BYTES_MAX, isValidText } from '../wire/fields.ts';
+import type { Qos } from '../wire/packets.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { MQTT_RIGHTS } from '../topics/declarations.ts';
 
 /** Converts a message, with the checks of a client's publish. `seconds` is its expiry interval. Throws `invalid-argument`. */
 export function checkedMessage(

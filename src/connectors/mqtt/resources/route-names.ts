@@ -1,16 +1,16 @@
 // What the names of MQTT's resources mean as the ends of a route.
 import { unescape } from 'node:querystring';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { filterProblem, parseFilter, textProblem, topicProblem } from '../topics/filters.js';
-import { isReserved } from '../topics/reserved.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { filterProblem, parseFilter, textProblem, topicProblem } from '../topics/filters.ts';
+import { isReserved } from '../topics/reserved.ts';
 import {
   SESSION_PREFIX,
   SHARE_PREFIX,
   shareChannel,
   STATE_CHANNEL,
   topicOfChannel,
-} from '../topics/names.js';
-import { shareIdOf } from './kinds.js';
+} from '../topics/names.ts';
+import { shareIdOf } from './kinds.ts';
 
 export function nameProblem(channel: ChannelName, side: 'source' | 'target'): string | undefined {
   if (channel === STATE_CHANNEL) return 'is internal to the broker';

@@ -1,8 +1,8 @@
 /* A delivery that has begun must be completed, even after an UNSUBSCRIBE [MQTT-3.10.4-3]. See docs/adr/0056-mqtt.md. */
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Subscription } from '../publishing/subscriber.js';
-import type { Queues } from '../store/queues.js';
-import type { MqttSession, SessionRecord } from './session.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Subscription } from '../publishing/subscriber.ts';
+import type { Queues } from '../store/queues.ts';
+import type { MqttSession, SessionRecord } from './session.ts';
 
 /** The messages of a shared subscription that a former member has been sent, and that nobody has settled. They stay in the shared queue. */
 export interface ShareClaim {

@@ -1,20 +1,20 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { holderOf } from '../../../base/memory/holder.js';
-import type { Drop } from '../../../core/drop-reasons.js';
-import { NumberMap } from '../../../base/number-map.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { isExpired, secondsLeft } from '../messages/message.js';
-import type { Parts } from '../parts.js';
-import { queuedCopy } from '../publishing/copies.js';
-import { deleteState, putState } from '../store/state-map.js';
-import { FIRST_FAILURE, MqttError, protocolError, REASON } from '../wire/reasons.js';
-import type { Link } from './link.js';
-import { ownPacketId, SharedPacketIds } from './packet-ids.js';
-import type { MqttSession } from './session.js';
-import { Source, type Pending, type SourceOptions } from './source.js';
-import { requeue } from '../../../core/lease-ends.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { holderOf } from '../../../base/memory/holder.ts';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { isExpired, secondsLeft } from '../messages/message.ts';
+import type { Parts } from '../parts.ts';
+import { queuedCopy } from '../publishing/copies.ts';
+import { deleteState, putState } from '../store/state-map.ts';
+import { FIRST_FAILURE, MqttError, protocolError, REASON } from '../wire/reasons.ts';
+import type { Link } from './link.ts';
+import { ownPacketId, SharedPacketIds } from './packet-ids.ts';
+import type { MqttSession } from './session.ts';
+import { Source, type Pending, type SourceOptions } from './source.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** How long a shared message waits for another member, when the one that got it cannot take it. */
 const OTHER_MEMBER_MS = 1000;

@@ -1,10 +1,10 @@
-import type { Drop } from '../../../core/drop-reasons.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { DirectCopy } from '../publishing/copies.js';
-import type { OutgoingPublish } from '../wire/encode.js';
-import type { Acknowledgement } from '../wire/packets.js';
-import type { PublishLedger } from '../../../transport/publishes/publish-ledger.js';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import type { ConsumerConnection } from '../../../core/ports/observer.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { DirectCopy } from '../publishing/copies.ts';
+import type { OutgoingPublish } from '../wire/encode.ts';
+import type { Acknowledgement } from '../wire/packets.ts';
+import type { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 
 /** What a session needs of the connection that its client has. */
 export interface Link {

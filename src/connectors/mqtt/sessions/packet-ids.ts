@@ -1,6 +1,6 @@
 /* The packet identifiers of messages to a client. The lower half is for the session's own queue, and the upper one for shared queues. */
-import type { Delivery } from '../../../core/queue-types.js';
-import { PACKET_IDS } from '../config.js';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { PACKET_IDS } from '../config.ts';
 
 /** It follows from the sequence, so it is the same after a reconnection and a restart without being stored [MQTT-4.4.0-1]. */
 export function ownPacketId(

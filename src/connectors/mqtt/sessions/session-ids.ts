@@ -1,11 +1,11 @@
 /** With `AUTHORIZATION_ISOLATE_USERS`, each user has its own client ids, so nobody can take one from another by connecting first. */
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { qualifiedName, USER_SEPARATOR } from '../../../core/access/groups.js';
-import { meetsNeeds } from '../../kit/access/declarations.js';
-import { MQTT_RIGHTS } from '../topics/declarations.js';
-import { parseFilter } from '../topics/filters.js';
-import type { MqttSession } from './session.js';
-import type { Sessions } from './sessions.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { qualifiedName, USER_SEPARATOR } from '../../../core/access/groups.ts';
+import { meetsNeeds } from '../../kit/access/declarations.ts';
+import { MQTT_RIGHTS } from '../topics/declarations.ts';
+import { parseFilter } from '../topics/filters.ts';
+import type { MqttSession } from './session.ts';
+import type { Sessions } from './sessions.ts';
 
 /** The id of the session that a CONNECT opens. */
 export function sessionIdOf(sessions: Pick<Sessions, 'get'>, client: Client, clientId: string): string {

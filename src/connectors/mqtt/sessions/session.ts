@@ -1,13 +1,13 @@
-import type { Timer } from '../../../base/clock.js';
-import { nameOf } from '../../../core/access/principal.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Subscriber, Subscription } from '../publishing/subscriber.js';
-import type { Will } from '../publishing/wills.js';
-import { sessionChannel } from '../topics/names.js';
-import type { Qos } from '../wire/packets.js';
-import type { ShareClaim } from './claims.js';
-import type { Deliveries } from './deliveries.js';
-import type { Link } from './link.js';
+import type { Timer } from '../../../base/clock.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Subscriber, Subscription } from '../publishing/subscriber.ts';
+import type { Will } from '../publishing/wills.ts';
+import { sessionChannel } from '../topics/names.ts';
+import type { Qos } from '../wire/packets.ts';
+import type { ShareClaim } from './claims.ts';
+import type { Deliveries } from './deliveries.ts';
+import type { Link } from './link.ts';
 
 /** The registry entry of a session that has a queue. */
 export interface SessionRecord {

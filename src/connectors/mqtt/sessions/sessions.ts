@@ -1,17 +1,17 @@
-import { expiryCheckAt } from '../../../base/expiry.js';
-import { nameOf } from '../../../core/access/principal.js';
-import { NO_HOST } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import { NEVER } from '../config.js';
-import type { Parts } from '../parts.js';
-import type { Will, Wills } from '../publishing/wills.js';
-import { deleteState } from '../store/state-map.js';
-import { sessionChannel } from '../topics/names.js';
-import { MqttError, REASON } from '../wire/reasons.js';
-import type { Link } from './link.js';
-import { MqttSession, type SessionRecord } from './session.js';
-import type { Subscriptions } from './subscriptions.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
+import { expiryCheckAt } from '../../../base/expiry.ts';
+import { nameOf } from '../../../core/access/principal.ts';
+import { NO_HOST } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { NEVER } from '../config.ts';
+import type { Parts } from '../parts.ts';
+import type { Will, Wills } from '../publishing/wills.ts';
+import { deleteState } from '../store/state-map.ts';
+import { sessionChannel } from '../topics/names.ts';
+import { MqttError, REASON } from '../wire/reasons.ts';
+import type { Link } from './link.ts';
+import { MqttSession, type SessionRecord } from './session.ts';
+import type { Subscriptions } from './subscriptions.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
 
 /** How often a session that only a route keeps from expiring looks whether the route still exists. */
 const ROUTE_CHECK_MS = 60_000;

@@ -1,17 +1,17 @@
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { qualifiedName } from '../../../core/access/groups.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import type { Parts } from '../parts.js';
-import { copyingAll, type Subscriber, type Subscription } from '../publishing/subscriber.js';
-import { recordsWith, subscriberLimits } from '../store/queues.js';
-import { MQTT_RIGHTS } from '../topics/declarations.js';
-import { parseSubscription } from '../topics/filters.js';
-import { SHARE_PREFIX, shareChannel, topicChannel } from '../topics/names.js';
-import type { Qos } from '../wire/packets.js';
-import { Claims, type Claimant } from './claims.js';
-import type { MqttSession } from './session.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { qualifiedName } from '../../../core/access/groups.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import type { Parts } from '../parts.ts';
+import { copyingAll, type Subscriber, type Subscription } from '../publishing/subscriber.ts';
+import { recordsWith, subscriberLimits } from '../store/queues.ts';
+import { MQTT_RIGHTS } from '../topics/declarations.ts';
+import { parseSubscription } from '../topics/filters.ts';
+import { SHARE_PREFIX, shareChannel, topicChannel } from '../topics/names.ts';
+import type { Qos } from '../wire/packets.ts';
+import { Claims, type Claimant } from './claims.ts';
+import type { MqttSession } from './session.ts';
 
 export interface ShareRecord {
   readonly group: string;

@@ -1,22 +1,22 @@
-import type { Holder } from '../../../base/memory/holder.js';
-import type { Drop } from '../../../core/drop-reasons.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { Holder } from '../../../base/memory/holder.ts';
+import type { Drop } from '../../../core/drop-reasons.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type {
   Consumer,
   Delivery,
   MessageSelector,
   Settlement,
   SettleReport,
-} from '../../../core/queue-types.js';
-import { copyOf, type Copy } from '../messages/message.js';
-import { optionsFor, type Subscription } from '../publishing/subscriber.js';
-import type { Qos } from '../wire/packets.js';
-import type { Claims } from './claims.js';
-import { requeue, type Nack } from '../../../core/lease-ends.js';
-import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.js';
-import { byCauseOfClose } from '../../../transport/net/close-cause.js';
-import type { Timer } from '../../../base/clock.js';
+} from '../../../core/queue-types.ts';
+import { copyOf, type Copy } from '../messages/message.ts';
+import { optionsFor, type Subscription } from '../publishing/subscriber.ts';
+import type { Qos } from '../wire/packets.ts';
+import type { Claims } from './claims.ts';
+import { requeue, type Nack } from '../../../core/lease-ends.ts';
+import { NO_OUTPUT, type OutputPosition } from '../../../base/memory/output-progress.ts';
+import { byCauseOfClose } from '../../../transport/net/close-cause.ts';
+import type { Timer } from '../../../base/clock.ts';
 
 /** A queue from which a connection gets messages. */
 export interface SourceOptions {

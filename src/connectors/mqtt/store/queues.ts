@@ -1,16 +1,16 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { BrowsedMessage, MessageRange, MessageRef } from '../../../core/browse-types.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { hasRoute } from '../../../core/queue-state.js';
-import { BrokerError } from '../../../core/errors.js';
-import { ON_CONTROLLER } from '../../../core/ports/placement.js';
-import type { QueueSettings, LeaseToken } from '../../../core/queue-types.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
-import { move, requireStored } from '../../kit/delivery/move.js';
-import type { MqttConfig } from '../config.js';
-import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import { featuresInUse, useStoreFeature } from '../../../core/ports/store-features.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { BrowsedMessage, MessageRange, MessageRef } from '../../../core/browse-types.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { hasRoute } from '../../../core/queue-state.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
+import type { QueueSettings, LeaseToken } from '../../../core/queue-types.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
+import { move, requireStored } from '../../kit/delivery/move.ts';
+import type { MqttConfig } from '../config.ts';
+import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { featuresInUse, useStoreFeature } from '../../../core/ports/store-features.ts';
 
 export type Limits = Partial<Pick<QueueSettings, 'durable' | 'maxLength' | 'maxLengthBytes' | 'overflow'>>;
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { MemoryAccount } from '../../../base/memory/account.js';
-import type { MqttConfig } from '../config.js';
-import { Retained, type RetainedMessage } from './retained.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { MemoryAccount } from '../../../base/memory/account.ts';
+import type { MqttConfig } from '../config.ts';
+import { Retained, type RetainedMessage } from './retained.ts';
 
 const MESSAGE = { bytes: Buffer.alloc(1), message: { expiresAt: 0 } } as unknown as RetainedMessage;
 const TOPICS = Array.from({ length: 2000 }, (_, i) => `d/${i}/s`).sort();

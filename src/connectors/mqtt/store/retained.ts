@@ -1,18 +1,18 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { topicChannel } from '../topics/names.js';
-import { periodOf, type Clock, type Timer } from '../../../base/clock.js';
-import type { Holding, MemoryAccount, StoredState } from '../../../base/memory/account.js';
-import { SortedKeys } from '../../../base/sorted-keys.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { StorageQuotas } from '../../../core/storage-quotas/storage-quotas.js';
-import type { Tally } from '../../../core/storage-quotas/tally.js';
-import type { MqttConfig } from '../config.js';
-import { isExpired, type Message } from '../messages/message.js';
-import { pack, type Packed } from '../messages/packed.js';
-import { hasWildcards, literalPrefix, matcherOf } from '../topics/filters.js';
-import { deleteState, putState } from './state-map.js';
-import type { Writer } from './writer.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { topicChannel } from '../topics/names.ts';
+import { periodOf, type Clock, type Timer } from '../../../base/clock.ts';
+import type { Holding, MemoryAccount, StoredState } from '../../../base/memory/account.ts';
+import { SortedKeys } from '../../../base/sorted-keys.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { StorageQuotas } from '../../../core/storage-quotas/storage-quotas.ts';
+import type { Tally } from '../../../core/storage-quotas/tally.ts';
+import type { MqttConfig } from '../config.ts';
+import { isExpired, type Message } from '../messages/message.ts';
+import { pack, type Packed } from '../messages/packed.ts';
+import { hasWildcards, literalPrefix, matcherOf } from '../topics/filters.ts';
+import { deleteState, putState } from './state-map.ts';
+import type { Writer } from './writer.ts';
 
 export const RETAINED_KEY = 'retained ';
 /** How often expired messages are deleted. None is delivered in the meantime. */

@@ -1,11 +1,11 @@
-import type { Log } from '../../../base/log.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { MessageRef } from '../../../core/browse-types.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { SendResult } from '../../../core/queue-types.js';
-import { STATE_CHANNEL } from '../topics/names.js';
-import { NO_BYTES } from '../wire/packets.js';
-import type { Queues } from './queues.js';
+import type { Log } from '../../../base/log.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { MessageRef } from '../../../core/browse-types.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendResult } from '../../../core/queue-types.ts';
+import { STATE_CHANNEL } from '../topics/names.ts';
+import { NO_BYTES } from '../wire/packets.ts';
+import type { Queues } from './queues.ts';
 
 /** Replaced entries are removed this many at a time, because each removal searches the broker's table of messages. */
 const GARBAGE_BATCH = 512;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import { Writer } from './writer.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
+import { Writer } from './writer.ts';
 
 it('fails only the write of a batch whose lease has ended, and keeps the order of the others', async () => {
   const partitions = await Partitions.open({});

@@ -1,11 +1,11 @@
-import { Slice } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { LeaseToken, SendOutcome } from '../../../core/queue-types.js';
-import { move } from '../../kit/delivery/move.js';
-import { STATE_CHANNEL } from '../topics/names.js';
-import { type StateMap, deleteState } from './state-map.js';
+import { Slice } from '../../../base/slices.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
+import { move } from '../../kit/delivery/move.ts';
+import { STATE_CHANNEL } from '../topics/names.ts';
+import { type StateMap, deleteState } from './state-map.ts';
 
 /** Of one send. The core takes 10,000 messages and 256 MiB, and counts shared content for every copy. */
 const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };

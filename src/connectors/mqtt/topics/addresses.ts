@@ -1,4 +1,4 @@
-import type { ChannelAddress } from '../../kit/resources/addresses.js';
+import type { ChannelAddress } from '../../kit/resources/addresses.ts';
 import {
   filterProblem,
   hasWildcards,
@@ -6,8 +6,8 @@ import {
   matcherOf,
   parseFilter,
   sampleTopic,
-} from './filters.js';
-import { PREFIX, shareChannel, topicChannel, topicOfChannel } from './names.js';
+} from './filters.ts';
+import { PREFIX, shareChannel, topicChannel, topicOfChannel } from './names.ts';
 
 /** Reads a topic that is not percent-encoded, a filter and a shared subscription. Only the first needs the prefix. */
 export function readAddress(text: string): ChannelAddress | undefined {

@@ -1,9 +1,9 @@
 /** What each packet needs. MQTT answers for each topic or filter, so the handlers make the checks. */
-import { groupChannel } from '../../../core/access/groups.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import { ITEM_BY_ITEM, need, nothing, type Declaration, type Needs } from '../../kit/access/declarations.js';
-import type { Packet } from '../wire/packets.js';
-import { topicChannel } from './names.js';
+import { groupChannel } from '../../../core/access/groups.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import { ITEM_BY_ITEM, need, nothing, type Declaration, type Needs } from '../../kit/access/declarations.ts';
+import type { Packet } from '../wire/packets.ts';
+import { topicChannel } from './names.ts';
 
 /** The native channel behind a topic, with KubeMQ's mapping. */
 interface Mapped {

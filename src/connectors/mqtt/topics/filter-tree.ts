@@ -1,4 +1,4 @@
-import { hasWildcards } from './filters.js';
+import { hasWildcards } from './filters.ts';
 
 /** Of a filter with wildcards, as in Mosquitto. It bounds the tree's depth, and what one subscription can cost. */
 export const FILTER_LEVELS_MAX = 200;

@@ -1,5 +1,5 @@
 /** The syntax of topic names and topic filters (section 4.7), and of shared subscriptions (section 4.8.2). */
-import { isValidText } from '../wire/fields.js';
+import { isValidText } from '../wire/fields.ts';
 
 const SHARE = '$share/';
 const MISPLACED_WILDCARD = /[^/][+#]|\+[^/]|#./su;

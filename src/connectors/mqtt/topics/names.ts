@@ -1,7 +1,7 @@
 /** The channel names of topics and of the connector's queues. The descriptor imports this file, so it must stay small. */
 import { createHash } from 'node:crypto';
-import { CHANNEL_NAME_BYTES_MAX, type ChannelName } from '../../../core/channel-name.js';
-import type { QueueFeeds } from '../../kit/channel-prefixes.js';
+import { CHANNEL_NAME_BYTES_MAX, type ChannelName } from '../../../core/channel-name.ts';
+import type { QueueFeeds } from '../../kit/channel-prefixes.ts';
 
 export const PREFIX = 'mqtt.';
 /** Has an entry for each of the connector's queues, by the queue's name without `PREFIX`. */

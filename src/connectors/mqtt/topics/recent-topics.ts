@@ -1,5 +1,5 @@
-import type { Clock } from '../../../base/clock.js';
-import { LinkedMap } from '../../../base/linked-map.js';
+import type { Clock } from '../../../base/clock.ts';
+import { LinkedMap } from '../../../base/linked-map.ts';
 
 const TOPICS_MAX = 10_000;
 const TOPIC_LENGTH_MAX = 1024;

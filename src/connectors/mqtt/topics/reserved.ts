@@ -1,6 +1,6 @@
 /** The topics under `$SYS` are the broker's own, so that a subscriber can trust them. As in Mosquitto, a bridge may report its state there. */
-import { BrokerError } from '../../../core/errors.js';
-import { matcherOf } from './filters.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { matcherOf } from './filters.ts';
 
 const isBridgeState = matcherOf('$SYS/broker/connection/+/state');
 

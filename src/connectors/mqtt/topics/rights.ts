@@ -1,5 +1,5 @@
-import { encodePattern, wildcardExpression, type RightSpellings } from '../../kit/access/right-patterns.js';
-import { PREFIX } from './names.js';
+import { encodePattern, wildcardExpression, type RightSpellings } from '../../kit/access/right-patterns.ts';
+import { PREFIX } from './names.ts';
 
 /** One level. It is neither a filter's `#` nor the `%~` of a shortened name, because both stand for more levels. */
 const LEVEL = '[^/#%]*(?:%[0-9A-F][^/#%]*)*';

@@ -1,6 +1,6 @@
-import { refuseProblem } from '../errors.js';
-import { FILTER_LEVELS_MAX } from './filter-tree.js';
-import { filterProblem, hasWildcards, parseFilter, textProblem } from './filters.js';
+import { refuseProblem } from '../errors.ts';
+import { FILTER_LEVELS_MAX } from './filter-tree.ts';
+import { filterProblem, hasWildcards, parseFilter, textProblem } from './filters.ts';
 
 /** Throws `invalid-argument`. */
 export function requireUsableFilter(text: string, { isShareAllowed = true } = {}): void {

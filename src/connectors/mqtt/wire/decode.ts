@@ -1,4 +1,4 @@
-import type { Fields } from './fields.js';
+import type { Fields } from './fields.ts';
 import {
   PACKET_TYPE,
   type Acknowledgement,
@@ -11,15 +11,15 @@ import {
   type SubscribeRequest,
   type Unsubscribe,
   type Version,
-} from './packets.js';
+} from './packets.ts';
 import {
   FORWARDED,
   NO_PROPERTIES,
   readProperties,
   type Properties,
   type PropertyName,
-} from './properties.js';
-import { malformed, MqttError, protocolError, REASON } from './reasons.js';
+} from './properties.ts';
+import { malformed, MqttError, protocolError, REASON } from './reasons.ts';
 
 const ALLOWED = {
   connect: [

@@ -1,7 +1,7 @@
-import { varintBytes, writeVarint } from './fields.js';
-import { NO_BYTES, PACKET_TYPE, type Acknowledgement, type Qos, type Version } from './packets.js';
-import { encodeProperties, type PropertyValues } from './properties.js';
-import { FIRST_FAILURE, REASON } from './reasons.js';
+import { varintBytes, writeVarint } from './fields.ts';
+import { NO_BYTES, PACKET_TYPE, type Acknowledgement, type Qos, type Version } from './packets.ts';
+import { encodeProperties, type PropertyValues } from './properties.ts';
+import { FIRST_FAILURE, REASON } from './reasons.ts';
 
 export const PINGRESP: Buffer = Buffer.of(PACKET_TYPE.pingresp << 4, 0);
 

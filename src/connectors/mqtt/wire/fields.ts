@@ -1,6 +1,6 @@
 /** The data types of MQTT (section 1.5). */
 import { isUtf8 } from 'node:buffer';
-import { malformed } from './reasons.js';
+import { malformed } from './reasons.ts';
 
 /** Of a string or of binary data. */
 export const FIELD_BYTES_MAX = 65_535;

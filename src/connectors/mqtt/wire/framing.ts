@@ -1,7 +1,7 @@
-import { GrowingBuffer } from '../../../base/growing-buffer.js';
-import { Fields } from './fields.js';
-import { NO_BYTES } from './packets.js';
-import { malformed, MqttError, REASON } from './reasons.js';
+import { GrowingBuffer } from '../../../base/growing-buffer.ts';
+import { Fields } from './fields.ts';
+import { NO_BYTES } from './packets.ts';
+import { malformed, MqttError, REASON } from './reasons.ts';
 
 export class PacketTooLarge extends MqttError {
   /** What has arrived of the packet after its fixed header. */

@@ -1,4 +1,4 @@
-import type { Properties } from './properties.js';
+import type { Properties } from './properties.ts';
 
 /** The protocol level: 3 is MQTT 3.1, and 4 is MQTT 3.1.1. */
 export type Version = 3 | 4 | 5;

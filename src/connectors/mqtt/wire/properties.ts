@@ -1,7 +1,7 @@
 /** The properties of MQTT 5 (section 2.2.2). */
-import { Fields, varintBytes, writeVarint } from './fields.js';
-import { NO_BYTES } from './packets.js';
-import { malformed, protocolError } from './reasons.js';
+import { Fields, varintBytes, writeVarint } from './fields.ts';
+import { NO_BYTES } from './packets.ts';
+import { malformed, protocolError } from './reasons.ts';
 
 export type UserProperty = readonly [name: string, value: string];
 

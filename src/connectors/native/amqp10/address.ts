@@ -1,8 +1,8 @@
-import type { ResourceKind } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { channelProblem } from '../rules.js';
-import { DYNAMIC_PREFIX, PATTERNS } from './config.js';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { channelProblem } from '../rules.ts';
+import { DYNAMIC_PREFIX, PATTERNS } from './config.ts';
 
 export type Pattern = (typeof PATTERNS)[number];
 

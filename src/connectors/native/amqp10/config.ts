@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import type { DialectDescription } from '../../../transport/amqp10/sharing/description.js';
+import type { DialectDescription } from '../../../transport/amqp10/sharing/description.ts';
 import {
   choiceSetting,
   inDev,
   optionalPortSetting,
   switchSetting,
   wholeSetting,
-} from '../../../input/schemas/settings.js';
+} from '../../../input/schemas/settings.ts';
 
 export const AMQP10_LISTENER = 'native-amqp10';
 export const AMQP10_PORT = 5672;

@@ -1,6 +1,6 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { NodeBus } from '../../../core/ports/node-bus.js';
-import { serveConnection } from '../../../transport/amqp10/connection.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { NodeBus } from '../../../core/ports/node-bus.ts';
+import { serveConnection } from '../../../transport/amqp10/connection.ts';
 import type {
   Connection,
   Dialect,
@@ -9,26 +9,26 @@ import type {
   OpenRequest,
   OutgoingLink,
   Sasl,
-} from '../../../transport/amqp10/dialect.js';
-import { LIMITS_BEFORE_LOGIN } from '../../../transport/amqp10/limits.js';
-import { readPlain } from '../../../transport/amqp10/sasl.js';
-import { refuseSelector } from '../../../transport/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { as } from '../../../transport/amqp10/types/value.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { connectionOf, takingFrom, originOfSocket } from '../../../transport/net/consumer-connection.js';
-import type { Secret } from '../../kit/access/secrets.js';
-import { peerNameOf } from '../../../transport/net/tls-gate.js';
-import { parseAddress, RESOURCE_KINDS } from './address.js';
-import { DynamicNodes } from './dynamic-nodes.js';
-import { refusalOf, type Consuming, type Peer, type Server } from './peer.js';
-import { QueueLink } from './queue-link.js';
-import { attachSender } from './sender-link.js';
-import { attachSubscriber } from './subscriber-link.js';
-import { passwordToken } from '../../kit/access/identity.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { LINK_RIGHTS } from '../rights.js';
+} from '../../../transport/amqp10/dialect.ts';
+import { LIMITS_BEFORE_LOGIN } from '../../../transport/amqp10/limits.ts';
+import { readPlain } from '../../../transport/amqp10/sasl.ts';
+import { refuseSelector } from '../../../transport/amqp10/jms-selector.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { as } from '../../../transport/amqp10/types/value.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.ts';
+import { connectionOf, takingFrom, originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import type { Secret } from '../../kit/access/secrets.ts';
+import { peerNameOf } from '../../../transport/net/tls-gate.ts';
+import { parseAddress, RESOURCE_KINDS } from './address.ts';
+import { DynamicNodes } from './dynamic-nodes.ts';
+import { refusalOf, type Consuming, type Peer, type Server } from './peer.ts';
+import { QueueLink } from './queue-link.ts';
+import { attachSender } from './sender-link.ts';
+import { attachSubscriber } from './subscriber-link.ts';
+import { passwordToken } from '../../kit/access/identity.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { LINK_RIGHTS } from '../rights.ts';
 
 const LIMITS = { linksMax: 10_000, unsettledBytesMax: 16 * 1024 * 1024, nameCharacters: 200 } as const;
 
@@ -37,7 +37,7 @@ export async function sessionOpener(
   bus: NodeBus | undefined,
 ): Promise<(context: SessionContext) => Session> {
   const own = { nodes: new DynamicNodes(parts.service), durables: new Set<string>() };
-  const others = bus && new (await import('./other-nodes.js')).OtherNodes(bus, own);
+  const others = bus && new (await import('./other-nodes.ts')).OtherNodes(bus, own);
   const server: Server = { ...parts, ...own, others };
   const { maxFrameSize, idleTimeoutSeconds } = parts.config;
   // The transport drops a client after twice the interval that it asks for.

@@ -1,8 +1,8 @@
-import type { IdSource } from '../../../base/ids.js';
-import type { MessageEvents } from '../../../core/ports/observer.js';
-import type { Link, OutgoingLink, Sender, Terminus } from '../../../transport/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { DYNAMIC_PREFIX } from './config.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
+import type { Link, OutgoingLink, Sender, Terminus } from '../../../transport/amqp10/dialect.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { DYNAMIC_PREFIX } from './config.ts';
 
 /** What may wait for the receivers of one connection's dynamic nodes. */
 const WAITING_LIMITS = { messages: 4_096, bytes: 16 * 1024 * 1024 } as const;

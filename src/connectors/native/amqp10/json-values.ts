@@ -1,8 +1,8 @@
 /** Values of AMQP 1.0 as JSON, with KubeMQ's markers for the types that JSON lacks. */
-import { decimalText } from '../../../transport/amqp10/types/decimal.js';
-import { decodeValue } from '../../../transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
-import { NULL, of, type Value } from '../../../transport/amqp10/types/value.js';
+import { decimalText } from '../../../transport/amqp10/types/decimal.ts';
+import { decodeValue } from '../../../transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.ts';
+import { NULL, of, type Value } from '../../../transport/amqp10/types/value.ts';
 
 const NUMBER_MARKERS = {
   ubyte: '$u8',

@@ -1,8 +1,8 @@
 /** Converts between messages of AMQP 1.0 and native ones, whose metadata keeps the sections as `{"amqp10":{…}}`. */
-import { readBodyObject } from '../../../base/body-json.js';
-import { parseExactJson } from '../../../base/exact-json.js';
-import type { Tags } from '../../../core/message.js';
-import { messagePieces } from '../../../transport/amqp10/message/build.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import { parseExactJson } from '../../../base/exact-json.ts';
+import type { Tags } from '../../../core/message.ts';
+import { messagePieces } from '../../../transport/amqp10/message/build.ts';
 import {
   readBody,
   readFields,
@@ -11,13 +11,13 @@ import {
   type Body,
   type Header,
   type Properties,
-} from '../../../transport/amqp10/message/read.js';
-import { splitMessage } from '../../../transport/amqp10/message/sections.js';
-import { decodeValue } from '../../../transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
-import { jsonOf, tagOf, valueOf } from './json-values.js';
+} from '../../../transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../transport/amqp10/message/sections.ts';
+import { decodeValue } from '../../../transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.ts';
+import { jsonOf, tagOf, valueOf } from './json-values.ts';
 
 export interface Message {
   readonly header: Header;

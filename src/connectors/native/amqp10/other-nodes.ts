@@ -1,6 +1,6 @@
-import type { NodeBus } from '../../../core/ports/node-bus.js';
-import type { Server } from './peer.js';
-import { DURABLES, DYNAMIC_NODES } from './services.js';
+import type { NodeBus } from '../../../core/ports/node-bus.ts';
+import type { Server } from './peer.ts';
+import { DURABLES, DYNAMIC_NODES } from './services.ts';
 
 /** In a cluster: reaches the dynamic nodes and durable subscriptions of the clients of other nodes. */
 export class OtherNodes {

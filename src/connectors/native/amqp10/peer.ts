@@ -1,18 +1,18 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { Connection, Link } from '../../../transport/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { TlsSource } from '../../../transport/net/tls-gate.js';
-import { CallError, nativeStatus } from '../errors.js';
-import type { NativeApi } from '../grpc/api.js';
-import type { NativeService } from '../service.js';
-import type { Amqp10Config } from './config.js';
-import type { DynamicNodes } from './dynamic-nodes.js';
-import type { Identity } from '../../kit/access/identity.js';
-import { needsReconnect } from '../../kit/reconnect.js';
-import { kubeMqCode } from '../error-texts.js';
-import type { OtherNodes } from './other-nodes.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Connection, Link } from '../../../transport/amqp10/dialect.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import type { CallMetadata } from '../../../transport/grpc/handlers.ts';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { TlsSource } from '../../../transport/net/tls-gate.ts';
+import { CallError, nativeStatus } from '../errors.ts';
+import type { NativeApi } from '../grpc/api.ts';
+import type { NativeService } from '../service.ts';
+import type { Amqp10Config } from './config.ts';
+import type { DynamicNodes } from './dynamic-nodes.ts';
+import type { Identity } from '../../kit/access/identity.ts';
+import { needsReconnect } from '../../kit/reconnect.ts';
+import { kubeMqCode } from '../error-texts.ts';
+import type { OtherNodes } from './other-nodes.ts';
 
 /** What all connections share. */
 export interface Server {

@@ -1,12 +1,12 @@
 /** Commands and queries. A requester gets its replies on a dynamic node, and a responder sends them to `responses/`. */
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { as, of } from '../../../transport/amqp10/types/value.js';
-import { NO_TAGS } from '../../../core/message.js';
-import { RequestType } from '../live-mapping.js';
-import type { OutgoingRequest, OutgoingResponse } from '../wire/messages.js';
-import type { ChannelAddress } from './address.js';
-import { encode, fromNative, toNative, type Message, type NativeContent } from './messages.js';
-import { call, refusalOf, type Peer } from './peer.js';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { as, of } from '../../../transport/amqp10/types/value.ts';
+import { NO_TAGS } from '../../../core/message.ts';
+import { RequestType } from '../live-mapping.ts';
+import type { OutgoingRequest, OutgoingResponse } from '../wire/messages.ts';
+import type { ChannelAddress } from './address.ts';
+import { encode, fromNative, toNative, type Message, type NativeContent } from './messages.ts';
+import { call, refusalOf, type Peer } from './peer.ts';
 
 const EXECUTED = 'x-opt-kubemq-executed';
 const ERROR = 'x-opt-kubemq-error';

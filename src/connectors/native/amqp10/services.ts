@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter } from '../../../base/bytes.js';
+import { ByteReader, ByteWriter } from '../../../base/bytes.ts';
 import {
   FLAG,
   json,
@@ -6,9 +6,9 @@ import {
   TEXT,
   type AnswerCodec,
   type Codec,
-} from '../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../core/ports/services.js';
-import { AmqpError } from '../../../transport/amqp10/types/errors.js';
+} from '../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../core/ports/services.ts';
+import { AmqpError } from '../../../transport/amqp10/types/errors.ts';
 
 const ANSWER_MS = 3_000;
 

@@ -1,26 +1,26 @@
-import { Slice } from '../../../base/slices.js';
-import type { OutgoingLink, Sender, AttachRequest } from '../../../transport/amqp10/dialect.js';
-import { refuseSelector, selectorOf, type Selector } from '../../../transport/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
-import { Listeners } from '../../../transport/grpc/listeners.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import { CallError } from '../errors.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { privateGroup } from '../events/private-group.js';
+import { Slice } from '../../../base/slices.ts';
+import type { OutgoingLink, Sender, AttachRequest } from '../../../transport/amqp10/dialect.ts';
+import { refuseSelector, selectorOf, type Selector } from '../../../transport/amqp10/jms-selector.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.ts';
+import { Listeners } from '../../../transport/grpc/listeners.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import { CallError } from '../errors.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { privateGroup } from '../events/private-group.ts';
 import {
   EventsStoreType,
   SubscribeType,
   type EventReceive,
   type OutgoingRequest,
   type Subscribe,
-} from '../wire/messages.js';
-import type { ChannelAddress } from './address.js';
-import { encode, fromNative } from './messages.js';
-import { endReceiver, refusalOf, type Peer } from './peer.js';
-import { contentOf, requestMessage } from './requests.js';
+} from '../wire/messages.ts';
+import type { ChannelAddress } from './address.ts';
+import { encode, fromNative } from './messages.ts';
+import { endReceiver, refusalOf, type Peer } from './peer.ts';
+import { contentOf, requestMessage } from './requests.ts';
 import { createHash } from 'node:crypto';
-import { as } from '../../../transport/amqp10/types/value.js';
+import { as } from '../../../transport/amqp10/types/value.ts';
 
 const SUBSCRIBE_TYPES = {
   events: SubscribeType.events,

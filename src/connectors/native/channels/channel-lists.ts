@@ -1,13 +1,13 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LiveActivity, LiveKind } from '../../../core/live/types.js';
-import type { LogStats } from '../../../core/log-types.js';
-import type { QueueStats } from '../../../core/queue-stats-types.js';
-import { OWN_TEXTS } from '../error-texts.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { enqueuedCount } from '../queues/enqueued-count.js';
-import type { NativeService } from '../service.js';
-import { searched } from './channel-search.js';
-import { CHANNEL_KIND, channelOfKey, type ChannelType } from './channel-types.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LiveActivity, LiveKind } from '../../../core/live/types.ts';
+import type { LogStats } from '../../../core/log-types.ts';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
+import { OWN_TEXTS } from '../error-texts.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { enqueuedCount } from '../queues/enqueued-count.ts';
+import type { NativeService } from '../service.ts';
+import { searched } from './channel-search.ts';
+import { CHANNEL_KIND, channelOfKey, type ChannelType } from './channel-types.ts';
 
 /** The stats of one direction. Clients require every field. */
 interface Flow {

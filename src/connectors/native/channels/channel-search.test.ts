@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { OWN_TEXTS } from '../error-texts.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { searched } from './channel-search.js';
+import { OWN_TEXTS } from '../error-texts.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { searched } from './channel-search.ts';
 
 const names = ['a.1', 'a.2', 'b(1'];
 

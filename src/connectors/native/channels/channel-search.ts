@@ -1,7 +1,7 @@
-import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.js';
-import { StepLimitError } from '../../../base/step-budget.js';
-import { OWN_TEXTS } from '../error-texts.js';
-import { NATIVE_LIMITS } from '../limits.js';
+import { BoundedRegex, listBudget } from '../../../base/regex/bounded-regex.ts';
+import { StepLimitError } from '../../../base/step-budget.ts';
+import { OWN_TEXTS } from '../error-texts.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
 
 /** The names that equal `search` or match it as a regular expression, or that contain it if it is not one. A string is an error text. */
 export function searched(names: readonly string[], search: string): readonly string[] | string {

@@ -1,7 +1,7 @@
-import type { RegistryRule } from '../../../core/access/gatekeeper.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LiveKind } from '../../../core/live/types.js';
+import type { RegistryRule } from '../../../core/access/gatekeeper.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LiveKind } from '../../../core/live/types.ts';
 
 /** Types of channels, as channel management names them. */
 export const CHANNEL_TYPES = ['events', 'events_store', 'commands', 'queries', 'queues'] as const;

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { nativeText } from '../errors.js';
-import { nanoseconds } from '../queue-message-mapping.js';
-import { OWN_TEXTS } from '../error-texts.js';
-import { channelProblem, queueNameProblem } from '../rules.js';
-import type { ClientService, NativeService } from '../service.js';
-import type { OutgoingResponse, Request } from '../wire/messages.js';
-import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } from './channel-types.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { CHANNEL_RIGHTS } from '../rights.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { nativeText } from '../errors.ts';
+import { nanoseconds } from '../queue-message-mapping.ts';
+import { OWN_TEXTS } from '../error-texts.ts';
+import { channelProblem, queueNameProblem } from '../rules.ts';
+import type { ClientService, NativeService } from '../service.ts';
+import type { OutgoingResponse, Request } from '../wire/messages.ts';
+import { CHANNEL_KIND, channelKey, KIND_OF, isChannelType, type ChannelType } from './channel-types.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { CHANNEL_RIGHTS } from '../rights.ts';
 
 /** Queries to this channel are answered by the broker itself. */
 export const MANAGEMENT_CHANNEL = 'kubemq.cluster.internal.requests';

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { switchSetting, wholeSetting } from '../../../input/schemas/settings.js';
+import { switchSetting, wholeSetting } from '../../../input/schemas/settings.ts';
 
 /** Settings of the CloudEvents endpoints: `CONNECTORS_CE_*`. */
 export const cloudEventsConfigSchema = v.object({

@@ -1,16 +1,16 @@
-import { realTime, type Clock } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../../transport/grpc/handlers.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { kubeMqCode } from '../error-texts.js';
-import { envelope, httpStatus, routerError } from '../rest/envelope.js';
-import { RestUnaryCall } from '../rest/unary-call.js';
-import type { CloudEventsConfig } from './config.js';
-import { EventStream } from './event-stream.js';
-import { readEvent, type CloudEvent } from './read-event.js';
-import { Refusal } from './refusal.js';
-import { CLOUD_EVENT_ROUTES, type PostRoute, type RouteInput, type StreamRoute } from './routes.js';
+import { realTime, type Clock } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { CallMetadata, ServiceHandlers, UnaryCall } from '../../../transport/grpc/handlers.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { kubeMqCode } from '../error-texts.ts';
+import { envelope, httpStatus, routerError } from '../rest/envelope.ts';
+import { RestUnaryCall } from '../rest/unary-call.ts';
+import type { CloudEventsConfig } from './config.ts';
+import { EventStream } from './event-stream.ts';
+import { readEvent, type CloudEvent } from './read-event.ts';
+import { Refusal } from './refusal.ts';
+import { CLOUD_EVENT_ROUTES, type PostRoute, type RouteInput, type StreamRoute } from './routes.ts';
 
 /** What the endpoints need from the REST API, whose port they share. */
 export interface EndpointsParts {

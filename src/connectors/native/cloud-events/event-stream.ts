@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.js';
-import { Listeners } from '../../../transport/grpc/listeners.js';
-import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import { writeOutput } from '../../../transport/net/socket-memory.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { CallMetadata, ServerStreamCall, StreamCallEvent } from '../../../transport/grpc/handlers.ts';
+import { Listeners } from '../../../transport/grpc/listeners.ts';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 const KEEP_ALIVE_MS = 30_000;
 /** How long a subscriber may take to read the end of its stream. */

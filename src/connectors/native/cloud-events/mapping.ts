@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import { exceededLength, readBodyJson } from '../../../base/body-json.js';
-import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { DECODING_LIMITS } from '../wire/limits.js';
-import { isJsonType, type CloudEvent } from './read-event.js';
+import { exceededLength, readBodyJson } from '../../../base/body-json.ts';
+import { jsonLimitProblem } from '../../../base/json-limits.ts';
+import { DECODING_LIMITS } from '../wire/limits.ts';
+import { isJsonType, type CloudEvent } from './read-event.ts';
 
 /** Each attribute is stored as a tag with this prefix, as in KubeMQ. */
 const TAG_PREFIX = 'ce_';

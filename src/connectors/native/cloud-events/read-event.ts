@@ -1,10 +1,10 @@
 import { isUtf8 } from 'node:buffer';
-import { closingQuote, jsonLimitProblem } from '../../../base/json-limits.js';
-import { tryParseObject } from '../../../base/json.js';
-import { fromBase64 } from '../wire/base64.js';
-import { DECODING_LIMITS } from '../wire/limits.js';
-import { Refusal } from './refusal.js';
-import { decodeUriLeniently } from '../../../base/percent.js';
+import { closingQuote, jsonLimitProblem } from '../../../base/json-limits.ts';
+import { tryParseObject } from '../../../base/json.ts';
+import { fromBase64 } from '../wire/base64.ts';
+import { DECODING_LIMITS } from '../wire/limits.ts';
+import { Refusal } from './refusal.ts';
+import { decodeUriLeniently } from '../../../base/percent.ts';
 
 /** A CloudEvent. Its attributes are text, as in the HTTP headers of the binary mode. */
 export interface CloudEvent {

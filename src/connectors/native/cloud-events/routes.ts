@@ -1,9 +1,9 @@
-import { privateGroup } from '../events/private-group.js';
-import { RequestType } from '../live-mapping.js';
-import * as wire from '../wire/messages.js';
-import { isCloudEvent, messageJson, nativeContent, type NativeContent } from './mapping.js';
-import type { CloudEvent } from './read-event.js';
-import { Refusal } from './refusal.js';
+import { privateGroup } from '../events/private-group.ts';
+import { RequestType } from '../live-mapping.ts';
+import * as wire from '../wire/messages.ts';
+import { isCloudEvent, messageJson, nativeContent, type NativeContent } from './mapping.ts';
+import type { CloudEvent } from './read-event.ts';
+import { Refusal } from './refusal.ts';
 
 /** What a route may read of its HTTP request. */
 export interface RouteInput {

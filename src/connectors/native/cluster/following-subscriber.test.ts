@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import { TEXTS } from '../error-texts.js';
-import { privateGroup } from '../events/private-group.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { newCounters, type NativeService } from '../service.js';
-import { Sessions } from '../sessions.js';
-import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/messages.js';
-import { FollowingSubscriber } from './following-subscriber.js';
+import { ManualClock } from '../../../base/clock.ts';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import { TEXTS } from '../error-texts.ts';
+import { privateGroup } from '../events/private-group.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { newCounters, type NativeService } from '../service.ts';
+import { Sessions } from '../sessions.ts';
+import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/messages.ts';
+import { FollowingSubscriber } from './following-subscriber.ts';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 

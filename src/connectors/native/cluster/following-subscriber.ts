@@ -1,18 +1,18 @@
-import type { Timer } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { StreamCallEvent } from '../../../transport/grpc/handlers.js';
-import { Listeners } from '../../../transport/grpc/listeners.js';
-import { TEXTS } from '../error-texts.js';
-import { nativeStatus } from '../errors.js';
-import { startPosition } from '../event-mapping.js';
-import { isPrivateGroup } from '../events/private-group.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { onOver } from '../calls.js';
-import type { NativeService } from '../service.js';
-import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/messages.js';
+import type { Timer } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { StreamCallEvent } from '../../../transport/grpc/handlers.ts';
+import { Listeners } from '../../../transport/grpc/listeners.ts';
+import { TEXTS } from '../error-texts.ts';
+import { nativeStatus } from '../errors.ts';
+import { startPosition } from '../event-mapping.ts';
+import { isPrivateGroup } from '../events/private-group.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { onOver } from '../calls.ts';
+import type { NativeService } from '../service.ts';
+import { EventsStoreType, type EventReceive, type Subscribe } from '../wire/messages.ts';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 

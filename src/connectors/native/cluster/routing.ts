@@ -1,16 +1,16 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.js';
-import type { ConnectorContext } from '../../kit/connector.js';
-import type { MethodDefinition } from '../../../transport/grpc/service-definition.js';
-import { RoutedCalls } from '../../kit/forwarding/grpc/index.js';
-import { nativeStatus } from '../errors.js';
-import { nativeApi, OPEN_METHODS, type NativeApi } from '../grpc/api.js';
-import { RequestType } from '../live-mapping.js';
-import { MANAGEMENT_CHANNEL } from '../channels/manage-channels.js';
-import { newCounters, type NativeService, type SubscribeToStore } from '../service.js';
-import { Sessions } from '../sessions.js';
-import type { Request, Subscribe } from '../wire/messages.js';
-import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement.ts';
+import type { ConnectorContext } from '../../kit/connector.ts';
+import type { MethodDefinition } from '../../../transport/grpc/service-definition.ts';
+import { RoutedCalls } from '../../kit/forwarding/grpc/index.ts';
+import { nativeStatus } from '../errors.ts';
+import { nativeApi, OPEN_METHODS, type NativeApi } from '../grpc/api.ts';
+import { RequestType } from '../live-mapping.ts';
+import { MANAGEMENT_CHANNEL } from '../channels/manage-channels.ts';
+import { newCounters, type NativeService, type SubscribeToStore } from '../service.ts';
+import { Sessions } from '../sessions.ts';
+import type { Request, Subscribe } from '../wire/messages.ts';
+import { FollowingSubscriber, type ReadAtLeader } from './following-subscriber.ts';
 
 /** The method that nodes use to read an Events Store channel on its leader. */
 const READ_PATH = '/polymq/ReadEventsStore';

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { quietTurns } from '../../../../test/support/harness/turns.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LogEvent, LogSubscription } from '../../../core/log-types.js';
-import { GroupReaders, type ReaderMember, type ReaderRequest } from './group-reader.js';
+import { quietTurns } from '../../../../test/support/harness/turns.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LogEvent, LogSubscription } from '../../../core/log-types.ts';
+import { GroupReaders, type ReaderMember, type ReaderRequest } from './group-reader.ts';
 
 const channel = 'log' as ChannelName;
 const request: ReaderRequest = {

@@ -1,10 +1,10 @@
-import { Slice } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { LogEvent, LogSubscription, StartPosition, SubscribeRequest } from '../../../core/log-types.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { requireWholeLog, subscribeToWholeLog } from '../../kit/whole-logs.js';
+import { Slice } from '../../../base/slices.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LogEvent, LogSubscription, StartPosition, SubscribeRequest } from '../../../core/log-types.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { requireWholeLog, subscribeToWholeLog } from '../../kit/whole-logs.ts';
 
 /** One stream that takes events. */
 export interface ReaderMember {

@@ -1,10 +1,10 @@
-import { BrokerError } from '../../../core/errors.js';
-import type { LiveMessage, LiveSink, LiveSubscription } from '../../../core/live/types.js';
-import { FlowWriter, type WritableCall } from '../../../transport/grpc/service-calls.js';
-import { TEXTS } from '../error-texts.js';
-import { nativeStatus } from '../errors.js';
-import type { NativeCounters, NativeService } from '../service.js';
-import { onOver } from '../calls.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LiveMessage, LiveSink, LiveSubscription } from '../../../core/live/types.ts';
+import { FlowWriter, type WritableCall } from '../../../transport/grpc/service-calls.ts';
+import { TEXTS } from '../error-texts.ts';
+import { nativeStatus } from '../errors.ts';
+import type { NativeCounters, NativeService } from '../service.ts';
+import { onOver } from '../calls.ts';
 
 export interface LiveSubscriberParts<T extends LiveMessage, Out> {
   readonly map: (message: T) => Out;

@@ -1,10 +1,10 @@
-import { plainContentOf, type MessageContent } from '../../../core/ports/observer.js';
-import { newEvent } from '../live-mapping.js';
-import type { NativeService } from '../service.js';
-import type { Event, Result } from '../wire/messages.js';
-import { reportRefused } from '../refused-sends.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import { plainContentOf, type MessageContent } from '../../../core/ports/observer.ts';
+import { newEvent } from '../live-mapping.ts';
+import type { NativeService } from '../service.ts';
+import type { Event, Result } from '../wire/messages.ts';
+import { reportRefused } from '../refused-sends.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 /** Publishes a validated live event. Throws `InjectedFault`. */
 export function publishEvent(service: NativeService, event: Event): Result {

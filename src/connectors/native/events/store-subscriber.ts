@@ -1,18 +1,18 @@
-import { within } from '../../../base/within.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { qualifiedName } from '../../../core/access/groups.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { FlowWriter, type ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import { OWN_TEXTS, TEXTS } from '../error-texts.js';
-import { nativeStatus } from '../errors.js';
-import { eventReceive, startPosition } from '../event-mapping.js';
-import type { GroupReaders, ReaderMember, ReaderRequest } from './group-reader.js';
-import { isPrivateGroup } from './private-group.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import type { NativeService } from '../service.js';
-import type { EventReceive, Subscribe } from '../wire/messages.js';
-import { onOver } from '../calls.js';
+import { within } from '../../../base/within.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { qualifiedName } from '../../../core/access/groups.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { FlowWriter, type ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import { OWN_TEXTS, TEXTS } from '../error-texts.ts';
+import { nativeStatus } from '../errors.ts';
+import { eventReceive, startPosition } from '../event-mapping.ts';
+import type { GroupReaders, ReaderMember, ReaderRequest } from './group-reader.ts';
+import { isPrivateGroup } from './private-group.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import type { NativeService } from '../service.ts';
+import type { EventReceive, Subscribe } from '../wire/messages.ts';
+import { onOver } from '../calls.ts';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 

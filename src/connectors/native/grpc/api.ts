@@ -1,26 +1,26 @@
-import type { GrpcServer } from '../../../transport/grpc/server.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
+import type { GrpcServer } from '../../../transport/grpc/server.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
 import {
   type ServiceHandlers,
   FlowWriter,
   type ServerStreamCall,
   type UnaryCall,
-} from '../../../transport/grpc/service-calls.js';
-import { clientHandlers } from '../../kit/hosting/client-handlers.js';
-import { reflectionHandlers, reflectionService } from '../../../transport/grpc/reflection.js';
-import { claimedClientId, requireAccess, sentBy, stampClientId } from '../access.js';
-import { ChannelLists } from '../channels/channel-lists.js';
-import { nativeStatus } from '../errors.js';
-import type { ServiceDefinition } from '../../../transport/grpc/service-definition.js';
-import { NATIVE_OPERATIONS } from '../operations/index.js';
-import type { NativeService, SubscribeToStore } from '../service.js';
-import type { Sessions } from '../sessions.js';
-import { protoFiles } from '../wire/descriptor.js';
-import { CONFIRMED_EVENTS } from './operation.js';
-import { status } from '../../../transport/grpc/status-codes.js';
-import { onOver } from '../calls.js';
-import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.js';
-import { requestCodec } from './request-codec.js';
+} from '../../../transport/grpc/service-calls.ts';
+import { clientHandlers } from '../../kit/hosting/client-handlers.ts';
+import { reflectionHandlers, reflectionService } from '../../../transport/grpc/reflection.ts';
+import { claimedClientId, requireAccess, sentBy, stampClientId } from '../access.ts';
+import { ChannelLists } from '../channels/channel-lists.ts';
+import { nativeStatus } from '../errors.ts';
+import type { ServiceDefinition } from '../../../transport/grpc/service-definition.ts';
+import { NATIVE_OPERATIONS } from '../operations/index.ts';
+import type { NativeService, SubscribeToStore } from '../service.ts';
+import type { Sessions } from '../sessions.ts';
+import { protoFiles } from '../wire/descriptor.ts';
+import { CONFIRMED_EVENTS } from './operation.ts';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { onOver } from '../calls.ts';
+import { HealthCheckRequest, HealthCheckResponse, ServingStatus } from '../wire/server-services.ts';
+import { requestCodec } from './request-codec.ts';
 
 /**
  * The operations of the native API by name, with authentication and access checks. All transports

@@ -1,8 +1,8 @@
-import type { AnyHandler, UnaryCall } from '../../../transport/grpc/service-calls.js';
-import type { AnyMessageCodec, CallKind, MessageCodec } from '../../../transport/grpc/service-definition.js';
-import { nativeStatus } from '../errors.js';
-import type { ClientService } from '../service.js';
-import { requestCodec, type CountingCodec } from './request-codec.js';
+import type { AnyHandler, UnaryCall } from '../../../transport/grpc/service-calls.ts';
+import type { AnyMessageCodec, CallKind, MessageCodec } from '../../../transport/grpc/service-definition.ts';
+import { nativeStatus } from '../errors.ts';
+import type { ClientService } from '../service.ts';
+import { requestCodec, type CountingCodec } from './request-codec.ts';
 
 /**
  * The variant of SendEventsStream for WebSockets, which answers every event. It is not a method of

@@ -1,8 +1,8 @@
-import { TooManyFields } from '../../../base/protobuf/reader.js';
-import { tooManyFieldsText } from '../../../transport/bodies/protobuf-limits.js';
-import type { MessageCodec } from '../../../transport/grpc/service-definition.js';
-import { GrpcError, status } from '../../../transport/grpc/status-codes.js';
-import { NATIVE_LIMITS } from '../limits.js';
+import { TooManyFields } from '../../../base/protobuf/reader.ts';
+import { tooManyFieldsText } from '../../../transport/bodies/protobuf-limits.ts';
+import type { MessageCodec } from '../../../transport/grpc/service-definition.ts';
+import { GrpcError, status } from '../../../transport/grpc/status-codes.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
 
 /** A message type whose decoder can count fields. */
 export interface CountingCodec<T> extends MessageCodec<T> {

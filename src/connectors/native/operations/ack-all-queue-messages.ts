@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { nativeText } from '../errors.js';
-import { ackAllProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { AckAllQueueMessagesRequest, AckAllQueueMessagesResponse } from '../wire/messages.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { repeatIfInterrupted } from '../../kit/forwarding/repeat.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { nativeText } from '../errors.ts';
+import { ackAllProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { AckAllQueueMessagesRequest, AckAllQueueMessagesResponse } from '../wire/messages.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { repeatIfInterrupted } from '../../kit/forwarding/repeat.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 /**
  * AckAllQueueMessages removes all ready and delayed messages at once. The wait time is validated

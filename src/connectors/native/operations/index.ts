@@ -1,22 +1,22 @@
-import type { BidiCall } from '../../../transport/grpc/service-calls.js';
-import { CONFIRMED_EVENTS, sharingBytes, streaming, type Operation, unary } from '../grpc/operation.js';
-import * as wire from '../wire/messages.js';
-import { ackAllQueueMessages } from './ack-all-queue-messages.js';
-import { ping } from './ping.js';
-import { queuesDownstream } from './queues-downstream.js';
-import { queuesInfo } from './queues-info.js';
-import { queuesUpstream } from './queues-upstream.js';
-import { receiveQueueMessages } from './receive-queue-messages.js';
-import { sendEvent } from './send-event.js';
-import { sendEventsStream } from './send-events-stream.js';
-import { sendQueueMessage } from './send-queue-message.js';
-import { sendQueueMessagesBatch } from './send-queue-messages-batch.js';
-import { sendRequest } from './send-request.js';
-import { sendResponse } from './send-response.js';
-import { streamQueueMessage } from './stream-queue-message.js';
-import { subscribeToEvents } from './subscribe-to-events.js';
-import { subscribeToRequests } from './subscribe-to-requests.js';
-import type { NativeMethod } from '../rights.js';
+import type { BidiCall } from '../../../transport/grpc/service-calls.ts';
+import { CONFIRMED_EVENTS, sharingBytes, streaming, type Operation, unary } from '../grpc/operation.ts';
+import * as wire from '../wire/messages.ts';
+import { ackAllQueueMessages } from './ack-all-queue-messages.ts';
+import { ping } from './ping.ts';
+import { queuesDownstream } from './queues-downstream.ts';
+import { queuesInfo } from './queues-info.ts';
+import { queuesUpstream } from './queues-upstream.ts';
+import { receiveQueueMessages } from './receive-queue-messages.ts';
+import { sendEvent } from './send-event.ts';
+import { sendEventsStream } from './send-events-stream.ts';
+import { sendQueueMessage } from './send-queue-message.ts';
+import { sendQueueMessagesBatch } from './send-queue-messages-batch.ts';
+import { sendRequest } from './send-request.ts';
+import { sendResponse } from './send-response.ts';
+import { streamQueueMessage } from './stream-queue-message.ts';
+import { subscribeToEvents } from './subscribe-to-events.ts';
+import { subscribeToRequests } from './subscribe-to-requests.ts';
+import type { NativeMethod } from '../rights.ts';
 
 /** The operations of the native API, by method name. */
 export const NATIVE_OPERATIONS: Readonly<Record<string, Operation>> = {

@@ -1,4 +1,4 @@
-import type { NativeService } from '../service.js';
+import type { NativeService } from '../service.ts';
 
 /**
  * The KubeMQ version that Ping reports. Version 3 SDKs warn about anything below 3.0. Polymq's own

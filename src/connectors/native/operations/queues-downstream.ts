@@ -1,30 +1,30 @@
-import { holderOf } from '../../../base/memory/holder.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import { OWN_TEXTS, TEXTS } from '../error-texts.js';
-import { nativeStatus, nativeText } from '../errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { deliveredQueueMessages } from '../queue-message-mapping.js';
-import { getProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
+import { holderOf } from '../../../base/memory/holder.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { dropsConnection } from '../../../core/ports/faults.ts';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import { OWN_TEXTS, TEXTS } from '../error-texts.ts';
+import { nativeStatus, nativeText } from '../errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { deliveredQueueMessages } from '../queue-message-mapping.ts';
+import { getProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
 import {
   DownstreamType,
   type QueuesDownstreamRequest,
   type QueuesDownstreamResponse,
-} from '../wire/messages.js';
-import { onOver } from '../calls.js';
-import { channelNamer } from '../queues/channel-namer.js';
-import { decisionOf, settle } from '../queues/downstream-settlement.js';
-import { requeueUnsettled } from '../queues/requeue.js';
-import { Transaction } from '../queues/transaction.js';
-import { takingFrom } from '../../../transport/net/consumer-connection.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
-import { byCauseOfClose } from '../../../transport/net/close-cause.js';
-import { readableQueue } from '../queues/queue-names.js';
+} from '../wire/messages.ts';
+import { onOver } from '../calls.ts';
+import { channelNamer } from '../queues/channel-namer.ts';
+import { decisionOf, settle } from '../queues/downstream-settlement.ts';
+import { requeueUnsettled } from '../queues/requeue.ts';
+import { Transaction } from '../queues/transaction.ts';
+import { takingFrom } from '../../../transport/net/consumer-connection.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
+import { byCauseOfClose } from '../../../transport/net/close-cause.ts';
+import { readableQueue } from '../queues/queue-names.ts';
 
 type Call = BidiCall<QueuesDownstreamRequest, QueuesDownstreamResponse>;
 

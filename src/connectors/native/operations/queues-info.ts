@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { QueueStats } from '../../../core/queue-stats-types.js';
-import { enqueuedCount } from '../queues/enqueued-count.js';
-import type { NativeService } from '../service.js';
-import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
+import { enqueuedCount } from '../queues/enqueued-count.ts';
+import type { NativeService } from '../service.ts';
+import type { QueuesInfoRequest, QueuesInfoResponse } from '../wire/messages.ts';
 
 /**
  * QueuesInfo returns the stats of the queues in a `;`-separated list, or of all queues if it is

@@ -1,13 +1,13 @@
-import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
-import { BrokerError } from '../../../core/errors.js';
-import { TEXTS } from '../error-texts.js';
-import { nativeStatus, nativeText } from '../errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import type { NativeService } from '../service.js';
-import type { QueuesUpstreamRequest, QueuesUpstreamResponse } from '../wire/messages.js';
-import { onOver } from '../calls.js';
-import { sendQueueMessages } from '../queues/enqueue.js';
+import { dropsConnection } from '../../../core/ports/faults.ts';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { TEXTS } from '../error-texts.ts';
+import { nativeStatus, nativeText } from '../errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import type { NativeService } from '../service.ts';
+import type { QueuesUpstreamRequest, QueuesUpstreamResponse } from '../wire/messages.ts';
+import { onOver } from '../calls.ts';
+import { sendQueueMessages } from '../queues/enqueue.ts';
 
 type Call = BidiCall<QueuesUpstreamRequest, QueuesUpstreamResponse>;
 

@@ -1,18 +1,18 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery, PeekedMessage } from '../../../core/queue-types.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import { nativeText } from '../errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { deliveredQueueMessages } from '../queue-message-mapping.js';
-import { receiveProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.js';
-import type { Caller } from '../calls.js';
-import { channelNamer } from '../queues/channel-namer.js';
-import { takingFrom } from '../../../transport/net/consumer-connection.js';
-import { requireNeeds, authorize } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
-import { readableQueue } from '../queues/queue-names.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Delivery, PeekedMessage } from '../../../core/queue-types.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
+import { nativeText } from '../errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { deliveredQueueMessages } from '../queue-message-mapping.ts';
+import { receiveProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { ReceiveQueueMessagesRequest, ReceiveQueueMessagesResponse } from '../wire/messages.ts';
+import type { Caller } from '../calls.ts';
+import { channelNamer } from '../queues/channel-namer.ts';
+import { takingFrom } from '../../../transport/net/consumer-connection.ts';
+import { requireNeeds, authorize } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
+import { readableQueue } from '../queues/queue-names.ts';
 
 /**
  * ReceiveQueueMessages waits for a message and removes messages as they are delivered. With IsPeek,

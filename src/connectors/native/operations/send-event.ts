@@ -1,12 +1,12 @@
-import { CallError } from '../errors.js';
-import { outgoingEvent } from '../event-mapping.js';
-import { publishEvent } from '../events/publish-event.js';
-import { eventProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { Event, Result } from '../wire/messages.js';
-import { reportRefused } from '../refused-sends.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import { CallError } from '../errors.ts';
+import { outgoingEvent } from '../event-mapping.ts';
+import { publishEvent } from '../events/publish-event.ts';
+import { eventProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { Event, Result } from '../wire/messages.ts';
+import { reportRefused } from '../refused-sends.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 /**
  * SendEvent. With Store=true, Sent=true means that the event is on disk. Otherwise it means that

@@ -1,18 +1,18 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError, kindForClient } from '../../../core/errors.js';
-import { dropsConnection, InjectedFault } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
-import { nativeStatus, nativeText } from '../errors.js';
-import { outgoingEvent } from '../event-mapping.js';
-import { publishEvent } from '../events/publish-event.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { eventProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { Event, Result } from '../wire/messages.js';
-import { onOver } from '../calls.js';
-import { reportRefused } from '../refused-sends.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError, kindForClient } from '../../../core/errors.ts';
+import { dropsConnection, InjectedFault } from '../../../core/ports/faults.ts';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.ts';
+import { nativeStatus, nativeText } from '../errors.ts';
+import { outgoingEvent } from '../event-mapping.ts';
+import { publishEvent } from '../events/publish-event.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { eventProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { Event, Result } from '../wire/messages.ts';
+import { onOver } from '../calls.ts';
+import { reportRefused } from '../refused-sends.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 type Call = BidiCall<Event, Result>;
 

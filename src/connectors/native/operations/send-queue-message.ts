@@ -1,6 +1,6 @@
-import { sendQueueMessages } from '../queues/enqueue.js';
-import type { NativeService } from '../service.js';
-import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
+import { sendQueueMessages } from '../queues/enqueue.ts';
+import type { NativeService } from '../service.ts';
+import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.ts';
 
 /** SendQueueMessage reports an invalid message in the response, not in the status. */
 export async function sendQueueMessage(

@@ -1,9 +1,9 @@
-import { status } from '../../../transport/grpc/status-codes.js';
-import { TEXTS } from '../error-texts.js';
-import { CallError } from '../errors.js';
-import { sendQueueMessages } from '../queues/enqueue.js';
-import type { NativeService } from '../service.js';
-import type { QueueMessagesBatchRequest, QueueMessagesBatchResponse } from '../wire/messages.js';
+import { status } from '../../../transport/grpc/status-codes.ts';
+import { TEXTS } from '../error-texts.ts';
+import { CallError } from '../errors.ts';
+import { sendQueueMessages } from '../queues/enqueue.ts';
+import type { NativeService } from '../service.ts';
+import type { QueueMessagesBatchRequest, QueueMessagesBatchResponse } from '../wire/messages.ts';
 
 /**
  * SendQueueMessagesBatch returns one result for each message, in order. An empty batch fails the

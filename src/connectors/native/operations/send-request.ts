@@ -1,15 +1,15 @@
-import { BrokerError } from '../../../core/errors.js';
-import { TEXTS } from '../error-texts.js';
-import { CallError } from '../errors.js';
-import { newRequest, outgoingResponse } from '../live-mapping.js';
-import { requestProblem } from '../rules.js';
-import type { ClientService } from '../service.js';
-import type { OutgoingResponse, Request } from '../wire/messages.js';
-import type { Caller } from '../calls.js';
-import { MANAGEMENT_CHANNEL, manageChannels } from '../channels/manage-channels.js';
-import { reporting, reportRefused } from '../refused-sends.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { TEXTS } from '../error-texts.ts';
+import { CallError } from '../errors.ts';
+import { newRequest, outgoingResponse } from '../live-mapping.ts';
+import { requestProblem } from '../rules.ts';
+import type { ClientService } from '../service.ts';
+import type { OutgoingResponse, Request } from '../wire/messages.ts';
+import type { Caller } from '../calls.ts';
+import { MANAGEMENT_CHANNEL, manageChannels } from '../channels/manage-channels.ts';
+import { reporting, reportRefused } from '../refused-sends.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 /**
  * SendRequest sends a command or query and returns its first response, even one with

@@ -1,9 +1,9 @@
-import { nextTurn } from '../../../base/turn.js';
-import { CallError } from '../errors.js';
-import { liveReply } from '../live-mapping.js';
-import { responseProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { Response } from '../wire/messages.js';
+import { nextTurn } from '../../../base/turn.ts';
+import { CallError } from '../errors.ts';
+import { liveReply } from '../live-mapping.ts';
+import { responseProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { Response } from '../wire/messages.ts';
 
 /**
  * SendResponse answers the request with this ReplyChannel. If nobody waits any more, the response

@@ -1,34 +1,34 @@
-import { AccessDenied } from '../../../core/access/resource.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery, Settlement } from '../../../core/queue-types.js';
-import { afterJump, type Timer } from '../../../base/clock.js';
-import { dropsConnection } from '../../../core/ports/faults.js';
-import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.js';
-import { TEXTS } from '../error-texts.js';
-import { nativeStatus, nativeText } from '../errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { deliveredQueueMessage, outgoingQueueMessage } from '../queue-message-mapping.js';
-import { streamRequestProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
+import { AccessDenied } from '../../../core/access/resource.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery, Settlement } from '../../../core/queue-types.ts';
+import { afterJump, type Timer } from '../../../base/clock.ts';
+import { dropsConnection } from '../../../core/ports/faults.ts';
+import { FlowWriter, type BidiCall } from '../../../transport/grpc/service-calls.ts';
+import { TEXTS } from '../error-texts.ts';
+import { nativeStatus, nativeText } from '../errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { deliveredQueueMessage, outgoingQueueMessage } from '../queue-message-mapping.ts';
+import { streamRequestProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
 import {
   StreamRequestType,
   type StreamQueueMessagesRequest,
   type StreamQueueMessagesResponse,
-} from '../wire/messages.js';
-import { onOver } from '../calls.js';
-import { channelNamer } from '../queues/channel-namer.js';
-import { requeueUnsettled } from '../queues/requeue.js';
-import { makeMoveTarget } from '../queues/move-target.js';
-import { takingFrom } from '../../../transport/net/consumer-connection.js';
-import { reportRefused } from '../refused-sends.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { move, requireStored } from '../../kit/delivery/move.js';
-import { NATIVE_RIGHTS } from '../rights.js';
-import { causeOfClose } from '../../../transport/net/close-cause.js';
-import { holderOf, type Holder } from '../../../base/memory/holder.js';
-import type { OutputPosition } from '../../../base/memory/output-progress.js';
-import { readableQueue, requireQueueNames } from '../queues/queue-names.js';
+} from '../wire/messages.ts';
+import { onOver } from '../calls.ts';
+import { channelNamer } from '../queues/channel-namer.ts';
+import { requeueUnsettled } from '../queues/requeue.ts';
+import { makeMoveTarget } from '../queues/move-target.ts';
+import { takingFrom } from '../../../transport/net/consumer-connection.ts';
+import { reportRefused } from '../refused-sends.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { move, requireStored } from '../../kit/delivery/move.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
+import { causeOfClose } from '../../../transport/net/close-cause.ts';
+import { holderOf, type Holder } from '../../../base/memory/holder.ts';
+import type { OutputPosition } from '../../../base/memory/output-progress.ts';
+import { readableQueue, requireQueueNames } from '../queues/queue-names.ts';
 
 type Call = BidiCall<StreamQueueMessagesRequest, StreamQueueMessagesResponse>;
 

@@ -1,13 +1,13 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LiveMessage } from '../../../core/live/types.js';
-import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import { onOver } from '../calls.js';
-import { CallError, nativeStatus } from '../errors.js';
-import { liveEventReceive } from '../live-mapping.js';
-import { subscribeProblem } from '../rules.js';
-import type { ClientService, NativeService } from '../service.js';
-import { SubscribeType, type EventReceive, type Subscribe } from '../wire/messages.js';
-import { LiveSubscriber } from '../events/live-subscriber.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LiveMessage } from '../../../core/live/types.ts';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import { onOver } from '../calls.ts';
+import { CallError, nativeStatus } from '../errors.ts';
+import { liveEventReceive } from '../live-mapping.ts';
+import { subscribeProblem } from '../rules.ts';
+import type { ClientService, NativeService } from '../service.ts';
+import { SubscribeType, type EventReceive, type Subscribe } from '../wire/messages.ts';
+import { LiveSubscriber } from '../events/live-subscriber.ts';
 
 type Call = ServerStreamCall<Subscribe, EventReceive>;
 

@@ -1,12 +1,12 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { LiveRequest } from '../../../core/live/types.js';
-import type { ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import { CallError } from '../errors.js';
-import { outgoingRequest } from '../live-mapping.js';
-import { subscribeProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import { SubscribeType, type OutgoingRequest, type Subscribe } from '../wire/messages.js';
-import { LiveSubscriber } from '../events/live-subscriber.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { LiveRequest } from '../../../core/live/types.ts';
+import type { ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import { CallError } from '../errors.ts';
+import { outgoingRequest } from '../live-mapping.ts';
+import { subscribeProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import { SubscribeType, type OutgoingRequest, type Subscribe } from '../wire/messages.ts';
+import { LiveSubscriber } from '../events/live-subscriber.ts';
 
 /** What is wrong with a subscription to requests, or undefined. */
 function requestsSubscribeProblem(request: Subscribe): string | undefined {

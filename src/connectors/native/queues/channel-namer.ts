@@ -1,5 +1,5 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 /**
  * Returns the function that names channels for a reader. The requested channel keeps the name that

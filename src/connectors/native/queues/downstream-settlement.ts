@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Settlement } from '../../../core/queue-types.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import { OWN_TEXTS, TEXTS } from '../error-texts.js';
-import { nativeText } from '../errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { queueNameProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import { DownstreamType, type QueuesDownstreamRequest } from '../wire/messages.js';
-import { makeMoveTarget } from './move-target.js';
-import type { Taken, Transaction } from './transaction.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Settlement } from '../../../core/queue-types.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
+import { OWN_TEXTS, TEXTS } from '../error-texts.ts';
+import { nativeText } from '../errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { queueNameProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import { DownstreamType, type QueuesDownstreamRequest } from '../wire/messages.ts';
+import { makeMoveTarget } from './move-target.ts';
+import type { Taken, Transaction } from './transaction.ts';
 
 /**
  * The request metadata key that asks for a response to a successful settlement. KubeMQ's clients

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { BrokerError } from '../../../core/errors.js';
-import { sendQueueMessage } from '../operations/send-queue-message.js';
-import type { NativeService } from '../service.js';
-import { QueueMessage } from '../wire/messages.js';
-import { sendQueueMessages } from './enqueue.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { sendQueueMessage } from '../operations/send-queue-message.ts';
+import type { NativeService } from '../service.ts';
+import { QueueMessage } from '../wire/messages.ts';
+import { sendQueueMessages } from './enqueue.ts';
 
 /** A broker that refuses each message with this error. */
 function refusing(error: BrokerError): NativeService {

@@ -1,15 +1,15 @@
-import type { OutgoingMessage } from '../../../core/message.js';
-import { TooLarge, BrokerError, isOutage } from '../../../core/errors.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.js';
-import { queueMessageProblem } from '../rules.js';
-import type { NativeService } from '../service.js';
-import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.js';
-import { reportRefused } from '../refused-sends.js';
-import type { SendOutcome } from '../../../core/queue-types.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
-import { requireQueueNames } from './queue-names.js';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import { TooLarge, BrokerError, isOutage } from '../../../core/errors.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { outgoingQueueMessage, sendFailure, sendResult } from '../queue-message-mapping.ts';
+import { queueMessageProblem } from '../rules.ts';
+import type { NativeService } from '../service.ts';
+import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.ts';
+import { reportRefused } from '../refused-sends.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
+import { requireQueueNames } from './queue-names.ts';
 
 /**
  * Shared by the three send methods. It validates every message, stores the valid ones

@@ -1,4 +1,4 @@
-import type { QueueStats } from '../../../core/queue-stats-types.js';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
 
 /**
  * The number of messages that entered a queue. `sent` counts only sends since the broker started,

@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { NativeService } from '../service.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { NATIVE_RIGHTS } from '../rights.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { NativeService } from '../service.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { NATIVE_RIGHTS } from '../rights.ts';
 
 /**
  * Creates the target queue of a move if it is missing. A client that may no longer read the source

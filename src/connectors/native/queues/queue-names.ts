@@ -1,7 +1,7 @@
 // The native API reaches a queue of any name, so it must refuse the names of other protocols' topics.
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { NativeService } from '../service.js';
-import type { QueueMessage } from '../wire/messages.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { NativeService } from '../service.ts';
+import type { QueueMessage } from '../wire/messages.ts';
 
 /** Throws `invalid-argument` if the message's queue or dead-letter queue has a topic's name. */
 export function requireQueueNames(

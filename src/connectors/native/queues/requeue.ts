@@ -1,7 +1,7 @@
-import type { LeaseToken } from '../../../core/queue-types.js';
-import { nativeText } from '../errors.js';
-import type { NativeService } from '../service.js';
-import type { PlainCause } from '../../../core/lease-ends.js';
+import type { LeaseToken } from '../../../core/queue-types.ts';
+import { nativeText } from '../errors.ts';
+import type { NativeService } from '../service.ts';
+import type { PlainCause } from '../../../core/lease-ends.ts';
 
 /** Requeues a stream's unsettled messages in the background. Those that were never sent keep their places. */
 export function requeueUnsettled(

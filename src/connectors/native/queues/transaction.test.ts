@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Holder } from '../../../base/memory/holder.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { Transaction, type Taken } from './transaction.js';
+import { Holder } from '../../../base/memory/holder.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { Transaction, type Taken } from './transaction.ts';
 
 const delivery = (sequence: number): Delivery =>
   ({ channel: 'q' as ChannelName, sequence, attempt: 1, message: { body: new Uint8Array() } }) as Delivery;

@@ -1,6 +1,6 @@
-import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import type { OutputPosition } from '../../../base/memory/output-progress.js';
+import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import type { OutputPosition } from '../../../base/memory/output-progress.ts';
 
 const NONE: readonly Delivery[] = [];
 

@@ -5,9 +5,9 @@ import {
   portSetting,
   switchSetting,
   wholeSetting,
-} from '../../../input/schemas/settings.js';
-import { subBuffSize } from '../config.js';
-import { writtenAs } from '../../../input/files/form.js';
+} from '../../../input/schemas/settings.ts';
+import { subBuffSize } from '../config.ts';
+import { writtenAs } from '../../../input/files/form.ts';
 
 /** Settings of the REST and WebSocket API: `REST_*`. */
 export const restConfigSchema = v.object({

@@ -1,5 +1,5 @@
-import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.js';
-import { writeJson } from '../wire/json-text.js';
+import { status, type GrpcStatus, type StatusCode } from '../../../transport/grpc/status-codes.ts';
+import { writeJson } from '../wire/json-text.ts';
 
 /** The JSON envelope of every response except routing errors. */
 export function envelope(data: unknown, error?: string): string {

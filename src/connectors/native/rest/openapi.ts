@@ -1,7 +1,7 @@
-import { jsonTypes, type JsonType } from '../wire/json.js';
-import type { Kind } from '../wire/field-slot.js';
-import type { Fields } from '../wire/protobuf.js';
-import { ROUTES, type Route } from './routes.js';
+import { jsonTypes, type JsonType } from '../wire/json.ts';
+import type { Kind } from '../wire/field-slot.ts';
+import type { Fields } from '../wire/protobuf.ts';
+import { ROUTES, type Route } from './routes.ts';
 
 const SCALARS: Partial<Record<Kind, object>> = {
   string: { type: 'string' },

@@ -1,45 +1,45 @@
 import type { Socket } from 'node:net';
 import type { WebSocket } from 'ws';
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import { peerTimeout } from '../../../base/peer-timeout.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Log } from '../../../base/log.js';
-import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.js';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { browserGuard, type GuardedPort } from '../../../transport/browser-guard/guard.js';
-import type { AnyHandler } from '../../../transport/grpc/service-calls.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import { inOrder } from '../../../transport/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import { peerTimeout } from '../../../base/peer-timeout.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Log } from '../../../base/log.ts';
+import { OVER_BUDGET_TEXT, type BodyBudget } from '../../../base/body-budget.ts';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { browserGuard, type GuardedPort } from '../../../transport/browser-guard/guard.ts';
+import type { AnyHandler } from '../../../transport/grpc/service-calls.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import { inOrder } from '../../../transport/http/head-step.ts';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
 import {
   ANONYMOUS_BODY_BYTES_MAX,
   whenRefused,
   type Shown,
   type CredentialCheck,
-} from '../../kit/access/identity.js';
-import { peerNameOf, type TlsSource } from '../../../transport/net/tls-gate.js';
-import type { CloudEventsConfig } from '../cloud-events/config.js';
-import type { CloudEventsEndpoints } from '../cloud-events/endpoints.js';
-import { OPEN_METHODS, type NativeApi } from '../grpc/api.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import type { JsonValue } from '../wire/json-text.js';
-import type { RestConfig } from './config.js';
-import { envelope, httpStatus, routerError } from './envelope.js';
-import { openApiDocument } from './openapi.js';
-import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.js';
-import { SocketCall } from './socket-call.js';
-import { RestUnaryCall } from './unary-call.js';
-import { originOfSocket, connectionOfRequest } from '../../../transport/net/consumer-connection.js';
-import { BrokerError, describeError } from '../../../core/errors.js';
-import { Http1Server } from '../../../transport/http1/server.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import { acceptWebSocket } from '../../../transport/web-socket/acceptor.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import type { ConsumerConnection } from '../../../core/ports/observer.js';
-import type { OwnPorts } from '../../../transport/outgoing/own-ports.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+} from '../../kit/access/identity.ts';
+import { peerNameOf, type TlsSource } from '../../../transport/net/tls-gate.ts';
+import type { CloudEventsConfig } from '../cloud-events/config.ts';
+import type { CloudEventsEndpoints } from '../cloud-events/endpoints.ts';
+import { OPEN_METHODS, type NativeApi } from '../grpc/api.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import type { JsonValue } from '../wire/json-text.ts';
+import type { RestConfig } from './config.ts';
+import { envelope, httpStatus, routerError } from './envelope.ts';
+import { openApiDocument } from './openapi.ts';
+import { ROUTES, type Route, type SocketRoute, type UnaryRoute } from './routes.ts';
+import { SocketCall } from './socket-call.ts';
+import { RestUnaryCall } from './unary-call.ts';
+import { originOfSocket, connectionOfRequest } from '../../../transport/net/consumer-connection.ts';
+import { BrokerError, describeError } from '../../../core/errors.ts';
+import { Http1Server } from '../../../transport/http1/server.ts';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import { acceptWebSocket } from '../../../transport/web-socket/acceptor.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import type { CallMetadata } from '../../../transport/grpc/handlers.ts';
+import type { ConsumerConnection } from '../../../core/ports/observer.ts';
+import type { OwnPorts } from '../../../transport/outgoing/own-ports.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 export interface RestApiOptions {
   readonly api: NativeApi;
@@ -209,7 +209,7 @@ export class RestApi {
       );
       return;
     }
-    this.#cloudEvents ??= import('../cloud-events/endpoints.js').then(
+    this.#cloudEvents ??= import('../cloud-events/endpoints.ts').then(
       ({ CloudEventsEndpoints }) =>
         new CloudEventsEndpoints({
           ...{ config, clock, ids, announced },

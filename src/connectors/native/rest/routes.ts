@@ -1,7 +1,7 @@
-import { CONFIRMED_EVENTS } from '../grpc/operation.js';
-import { jsonType, type JsonType } from '../wire/json.js';
-import type { Fields, MessageType } from '../wire/protobuf.js';
-import * as wire from '../wire/messages.js';
+import { CONFIRMED_EVENTS } from '../grpc/operation.ts';
+import { jsonType, type JsonType } from '../wire/json.ts';
+import type { Fields, MessageType } from '../wire/protobuf.ts';
+import * as wire from '../wire/messages.ts';
 
 type AnyJson = JsonType<Fields>;
 

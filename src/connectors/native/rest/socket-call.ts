@@ -1,18 +1,18 @@
 import type { WebSocket } from 'ws';
-import { Slice } from '../../../base/slices.js';
-import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { BidiCall, ServerStreamCall } from '../../../transport/grpc/service-calls.js';
-import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.js';
-import { TEXTS } from '../error-texts.js';
-import { NATIVE_LIMITS } from '../limits.js';
-import { writeJson } from '../wire/json-text.js';
-import type { JsonType } from '../wire/json.js';
-import type { Fields } from '../wire/protobuf.js';
-import { envelope } from './envelope.js';
-import type { ConnectionInput } from '../../../transport/net/connection-input.js';
-import { measureOutput, trackWrite } from '../../../transport/net/socket-memory.js';
-import { findHolder } from '../../../base/memory/holder.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { Slice } from '../../../base/slices.ts';
+import { status, type GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { BidiCall, ServerStreamCall } from '../../../transport/grpc/service-calls.ts';
+import type { CallMetadata, StreamCallEvent } from '../../../transport/grpc/handlers.ts';
+import { TEXTS } from '../error-texts.ts';
+import { NATIVE_LIMITS } from '../limits.ts';
+import { writeJson } from '../wire/json-text.ts';
+import type { JsonType } from '../wire/json.ts';
+import type { Fields } from '../wire/protobuf.ts';
+import { envelope } from './envelope.ts';
+import type { ConnectionInput } from '../../../transport/net/connection-input.ts';
+import { measureOutput, trackWrite } from '../../../transport/net/socket-memory.ts';
+import { findHolder } from '../../../base/memory/holder.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** Close codes (RFC 6455 section 7.4.1). */
 const CLOSE = { done: 1000, goingAway: 1001, refused: 1008, failed: 1011 } as const;

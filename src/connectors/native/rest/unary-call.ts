@@ -1,8 +1,8 @@
-import { Cancellation } from '../../../transport/grpc/cancellation.js';
-import type { UnaryCall } from '../../../transport/grpc/service-calls.js';
-import type { GrpcStatus } from '../../../transport/grpc/status-codes.js';
-import type { CallMetadata } from '../../../transport/grpc/handlers.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
+import { Cancellation } from '../../../transport/grpc/cancellation.ts';
+import type { UnaryCall } from '../../../transport/grpc/service-calls.ts';
+import type { GrpcStatus } from '../../../transport/grpc/status-codes.ts';
+import type { CallMetadata } from '../../../transport/grpc/handlers.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
 
 export interface RestUnaryParts {
   readonly exchange: HttpExchange;

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.ts';
 import {
   number,
   putBig,
@@ -10,7 +10,7 @@ import {
   writePolicy,
   type Policy,
   type WritesItself,
-} from './queue-message-codec.js';
+} from './queue-message-codec.ts';
 
 const MESSAGE_ID = text(1);
 const CLIENT_ID = text(2);

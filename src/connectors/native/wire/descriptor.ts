@@ -1,6 +1,6 @@
 import { createFileRegistry, fromBinary, type DescFile } from '@bufbuild/protobuf';
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt';
-import { DESCRIPTORS } from './descriptors.js';
+import { DESCRIPTORS } from './descriptors.ts';
 
 /** The .proto files of the native API. None of them imports another. */
 export function protoFiles(): readonly DescFile[] {

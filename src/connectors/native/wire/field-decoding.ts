@@ -1,7 +1,7 @@
-import { TooManyFields, type ProtobufReader } from '../../../base/protobuf/reader.js';
-import { WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import { NO_LIST, NO_MAP, type Nested, type Slot, type Values } from './field-slot.js';
-import { DECODING_LIMITS } from './limits.js';
+import { TooManyFields, type ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import { NO_LIST, NO_MAP, type Nested, type Slot, type Values } from './field-slot.ts';
+import { DECODING_LIMITS } from './limits.ts';
 
 /** Reads the value that follows `tag`. Lists, maps and messages are merged into their value so far, `before`. */
 export function readField(slot: Slot, before: unknown, reader: ProtobufReader, tag: number): unknown {

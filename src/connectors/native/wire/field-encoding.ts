@@ -1,5 +1,5 @@
-import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import type { Slot, Values } from './field-slot.js';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import type { Slot, Values } from './field-slot.ts';
 
 /** Writes a field with its tag. The caller leaves out default values. */
 export function writeField(slot: Slot, value: unknown, writer: ProtobufWriter): void {

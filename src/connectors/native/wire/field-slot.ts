@@ -1,6 +1,6 @@
-import type { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
+import type { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.ts';
 
 /** How a field is written. */
 export type Kind =

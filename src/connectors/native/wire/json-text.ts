@@ -1,4 +1,4 @@
-import { closingQuote } from '../../../base/json-limits.js';
+import { closingQuote } from '../../../base/json-limits.ts';
 
 /** A parsed value. Integers that may not fit in a double are strings. */
 export type JsonValue =

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fromBase64 } from './base64.js';
-import { parseJson, writeJson } from './json-text.js';
-import { jsonType } from './json.js';
-import { Event, QueueMessagesBatchRequest, Request, Response } from './messages.js';
+import { fromBase64 } from './base64.ts';
+import { parseJson, writeJson } from './json-text.ts';
+import { jsonType } from './json.ts';
+import { Event, QueueMessagesBatchRequest, Request, Response } from './messages.ts';
 
 const event = jsonType(Event, 'kubemq.Event');
 const response = jsonType(Response, 'kubemq.Response');

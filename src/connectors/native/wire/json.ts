@@ -1,11 +1,11 @@
-import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { isObject } from '../../../base/json.js';
-import { DECODING_LIMITS } from './limits.js';
-import { protoFiles } from './descriptor.js';
-import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.js';
-import { fromBase64 } from './base64.js';
-import { parseJson, type JsonValue } from './json-text.js';
-import { MessageType, type Decoded, type Encodable, type Fields } from './protobuf.js';
+import { jsonLimitProblem } from '../../../base/json-limits.ts';
+import { isObject } from '../../../base/json.ts';
+import { DECODING_LIMITS } from './limits.ts';
+import { protoFiles } from './descriptor.ts';
+import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.ts';
+import { fromBase64 } from './base64.ts';
+import { parseJson, type JsonValue } from './json-text.ts';
+import { MessageType, type Decoded, type Encodable, type Fields } from './protobuf.ts';
 
 /**
  * KubeMQ's JSON. Fields have their names from the .proto file, and are read in any case. Bytes are

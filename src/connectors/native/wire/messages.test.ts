@@ -2,9 +2,9 @@ import { fileURLToPath } from 'node:url';
 import { loadSync, type MessageTypeDefinition, type MethodDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { MalformedMessage } from '../../../base/protobuf/reader.js';
-import * as messages from './messages.js';
-import { message, type Fields, type MessageType } from './protobuf.js';
+import { MalformedMessage } from '../../../base/protobuf/reader.ts';
+import * as messages from './messages.ts';
+import { message, type Fields, type MessageType } from './protobuf.ts';
 
 /**
  * The reference is protobuf.js with KubeMQ's .proto file. Each side must read what the other

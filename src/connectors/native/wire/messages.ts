@@ -1,4 +1,4 @@
-import { DECODING_LIMITS } from './limits.js';
+import { DECODING_LIMITS } from './limits.ts';
 import {
   bool,
   bytes,
@@ -11,9 +11,9 @@ import {
   repeated,
   string,
   stringMap,
-} from './protobuf.js';
-import type { Decoded, Encodable, MessageType } from './protobuf.js';
-import { queueMessageCodec, sendResultCodec } from './queue-message-codec.js';
+} from './protobuf.ts';
+import type { Decoded, Encodable, MessageType } from './protobuf.ts';
+import { queueMessageCodec, sendResultCodec } from './queue-message-codec.ts';
 
 /** The messages of `kubemq.proto`, beside this file. Times are Unix nanoseconds unless a name says otherwise. */
 

@@ -1,8 +1,8 @@
-import { ANY_FIELD_COUNT, ProtobufReader } from '../../../base/protobuf/reader.js';
-import { tagOf, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import { readField } from './field-decoding.js';
-import { writeField } from './field-encoding.js';
+import { ANY_FIELD_COUNT, ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { tagOf, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import { readField } from './field-decoding.ts';
+import { writeField } from './field-encoding.ts';
 import {
   DEFAULTS,
   WIRE_KINDS,
@@ -11,7 +11,7 @@ import {
   type OwnCodec,
   type Slot,
   type Values,
-} from './field-slot.js';
+} from './field-slot.ts';
 
 /**
  * Builds protobuf (proto3) codecs from declarations. It supports only what KubeMQ's API uses:

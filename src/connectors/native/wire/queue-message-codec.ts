@@ -1,8 +1,8 @@
-import type { ProtobufReader } from '../../../base/protobuf/reader.js';
-import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.js';
-import type { ProtobufWriter } from '../../../base/protobuf/writer.js';
-import { readEntry, readNested } from './field-decoding.js';
-import { NO_BYTES, NO_MAP, type Nested, type OwnCodec, type Values } from './field-slot.js';
+import type { ProtobufReader } from '../../../base/protobuf/reader.ts';
+import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
+import type { ProtobufWriter } from '../../../base/protobuf/writer.ts';
+import { readEntry, readNested } from './field-decoding.ts';
+import { NO_BYTES, NO_MAP, type Nested, type OwnCodec, type Values } from './field-slot.ts';
 
 /*
  * Hand-written codecs for a queue message and its send result, which a stream carries many thousand times a second. Tests

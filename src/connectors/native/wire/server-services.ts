@@ -1,4 +1,4 @@
-import { int32, message, string, type Decoded, type Encodable, type MessageType } from './protobuf.js';
+import { int32, message, string, type Decoded, type Encodable, type MessageType } from './protobuf.ts';
 
 /** Messages of the health service, which every gRPC server may have. */
 

@@ -1,17 +1,17 @@
 import { createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { ServiceBusConfig } from '../config.js';
-import { DEFAULT_SETTINGS, type AuthorizationRule } from '../entities/entity.js';
-import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.js';
-import { Grants, GRANTS_MAX } from './grants.js';
-import { Keys } from './keys.js';
-import { CredentialList } from '../../kit/access/credential-list.js';
-import type { Credentials } from '../../kit/access/logins.js';
-import { LOCAL_PLACEMENT } from '../../../core/ports/placement.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { ServiceBusConfig } from '../config.ts';
+import { DEFAULT_SETTINGS, type AuthorizationRule } from '../entities/entity.ts';
+import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.ts';
+import { Grants, GRANTS_MAX } from './grants.ts';
+import { Keys } from './keys.ts';
+import { CredentialList } from '../../kit/access/credential-list.ts';
+import type { Credentials } from '../../kit/access/logins.ts';
+import { LOCAL_PLACEMENT } from '../../../core/ports/placement.ts';
 
 const KEYS: ServiceBusConfig['keys'] = [
   { name: 'root', key: 'root-secret' },

@@ -1,10 +1,10 @@
-import { BrokerError } from '../../../core/errors.js';
-import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import { tokenOf } from '../../kit/access/identity.js';
-import type { SessionContext } from '../../kit/hosting/protocol.js';
-import { RIGHTS } from '../entities/definitions.js';
-import { ServiceBusError } from '../errors.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { TOKEN_CHARS_MAX } from '../../../transport/net/credentials.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { tokenOf } from '../../kit/access/identity.ts';
+import type { SessionContext } from '../../kit/hosting/protocol.ts';
+import { RIGHTS } from '../entities/definitions.ts';
+import { ServiceBusError } from '../errors.ts';
 import {
   allows,
   isSignature,
@@ -13,8 +13,8 @@ import {
   type Keys,
   type Permit,
   type Right,
-} from './keys.js';
-import { scopeOfPath, scopeOfUri } from './scopes.js';
+} from './keys.ts';
+import { scopeOfPath, scopeOfUri } from './scopes.ts';
 
 /** The scopes and keys for which one connection may hold a token at a time. */
 export const GRANTS_MAX = 10_000;

@@ -1,14 +1,14 @@
 import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
-import { realTime, type Timer } from '../../../base/clock.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { RIGHTS } from '../entities/definitions.js';
-import { findEntity } from '../entities/entity.js';
-import { ENTITY_KIND } from '../entities/names.js';
-import { ServiceBusError } from '../errors.js';
-import { isWithin, ownerOf, scopeOfUri } from './scopes.js';
-import type { ListedLogin } from '../../kit/access/credential-list.js';
-import type { Secret } from '../../kit/access/secrets.js';
-import { passwordToken } from '../../kit/access/identity.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { RIGHTS } from '../entities/definitions.ts';
+import { findEntity } from '../entities/entity.ts';
+import { ENTITY_KIND } from '../entities/names.ts';
+import { ServiceBusError } from '../errors.ts';
+import { isWithin, ownerOf, scopeOfUri } from './scopes.ts';
+import type { ListedLogin } from '../../kit/access/credential-list.ts';
+import type { Secret } from '../../kit/access/secrets.ts';
+import { passwordToken } from '../../kit/access/identity.ts';
 
 export type Right = (typeof RIGHTS)[number];
 

@@ -6,9 +6,9 @@ import {
   type Declaration,
   type Need,
   type Right as RuleRight,
-} from '../../kit/access/declarations.js';
-import { channelOf } from '../entities/names.js';
-import type { Right } from './keys.js';
+} from '../../kit/access/declarations.ts';
+import { channelOf } from '../entities/names.ts';
+import type { Right } from './keys.ts';
 
 export interface EntityRights extends Declaration<string> {
   /** What the client's token must allow, besides the access rules. */

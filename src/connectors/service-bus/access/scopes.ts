@@ -1,4 +1,4 @@
-import { decodeUriLeniently } from '../../../base/percent.js';
+import { decodeUriLeniently } from '../../../base/percent.ts';
 
 /** A scope is a path in lower case, without slashes at its ends. The empty scope is the whole namespace. */
 

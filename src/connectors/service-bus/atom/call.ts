@@ -1,7 +1,7 @@
-import type { IdSource } from '../../../base/ids.js';
-import type { Grant } from '../access/grants.js';
-import type { Shared } from '../shared.js';
-import type { Place } from './documents.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Grant } from '../access/grants.ts';
+import type { Shared } from '../shared.ts';
+import type { Place } from './documents.ts';
 
 /** One request to the management API, whose token has been checked. */
 export interface Call extends Place, Grant {

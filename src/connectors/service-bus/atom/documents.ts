@@ -1,6 +1,6 @@
 /** The Atom entries and feeds around descriptions. */
-import { childOf, childrenOf, element, elements, nameOf, readXml, timeText, type XmlElement } from './xml.js';
-import { badArgument } from '../errors.js';
+import { childOf, childrenOf, element, elements, nameOf, readXml, timeText, type XmlElement } from './xml.ts';
+import { badArgument } from '../errors.ts';
 
 const ATOM = { xmlns: 'http://www.w3.org/2005/Atom' };
 const TEXT = { type: 'text' };

@@ -1,7 +1,7 @@
 /** The descriptions of queues, topics and subscriptions. */
-import type { IdSource } from '../../../base/ids.js';
-import type { MessageCounts } from '../entities/counts.js';
-import { RIGHTS, STATUSES } from '../entities/definitions.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { MessageCounts } from '../entities/counts.ts';
+import { RIGHTS, STATUSES } from '../entities/definitions.ts';
 import {
   DEFAULT_SETTINGS,
   totalMegabytesOf,
@@ -9,8 +9,8 @@ import {
   type Entity,
   type EntityKind,
   type EntitySettings,
-} from '../entities/entity.js';
-import { formatIsoDuration, parseIsoDuration } from '../rules/ticks.js';
+} from '../entities/entity.ts';
+import { formatIsoDuration, parseIsoDuration } from '../rules/ticks.ts';
 import {
   childOf,
   childrenOf,
@@ -22,8 +22,8 @@ import {
   timeText,
   type Content,
   type XmlElement,
-} from './xml.js';
-import { badArgument } from '../errors.js';
+} from './xml.ts';
+import { badArgument } from '../errors.ts';
 
 const names = (text: string): readonly string[] => text.trim().split(/\s+/);
 

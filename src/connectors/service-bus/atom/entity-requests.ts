@@ -1,8 +1,8 @@
 /** Reading, listing, creating, changing and deleting queues, topics and subscriptions. */
-import { claimRequired } from '../access/grants.js';
-import { allows, isSignature } from '../access/keys.js';
-import { scopeOfPath } from '../access/scopes.js';
-import { mayUseKeys } from '../entities/entities.js';
+import { claimRequired } from '../access/grants.ts';
+import { allows, isSignature } from '../access/keys.ts';
+import { scopeOfPath } from '../access/scopes.ts';
+import { mayUseKeys } from '../entities/entities.ts';
 import {
   BY_KIND,
   DEFAULT_SETTINGS,
@@ -14,14 +14,14 @@ import {
   type Entity,
   type EntityRecord,
   type EntitySettings,
-} from '../entities/entity.js';
-import { entityNotFound, badArgument } from '../errors.js';
-import { DEFAULT_RULE_NAME } from '../rules/rule.js';
-import { isUpdate, type Answer, type Call } from './call.js';
-import { readDescription, writeEntry, writeFeed, writePage, type Entry } from './documents.js';
-import { kindOf, readSettings, writeEntity } from './entity-description.js';
-import { readRule } from './rule-description.js';
-import { childOf, nameOf, readChildText } from './xml.js';
+} from '../entities/entity.ts';
+import { entityNotFound, badArgument } from '../errors.ts';
+import { DEFAULT_RULE_NAME } from '../rules/rule.ts';
+import { isUpdate, type Answer, type Call } from './call.ts';
+import { readDescription, writeEntry, writeFeed, writePage, type Entry } from './documents.ts';
+import { kindOf, readSettings, writeEntity } from './entity-description.ts';
+import { readRule } from './rule-description.ts';
+import { childOf, nameOf, readChildText } from './xml.ts';
 
 /** The headers with a token for each forwarding target. */
 const TARGET_TOKENS = {

@@ -1,10 +1,10 @@
 /** Finds the operation of a request to the management API, and checks its token and its rights. */
-import { allows, unauthorized } from '../access/keys.js';
-import { scopeOfPath } from '../access/scopes.js';
-import { findEntity, subscriptionPath, type Entity } from '../entities/entity.js';
-import { ServiceBusError, entityNotFound, badArgument } from '../errors.js';
-import { type Answer, type Call, isUpdate } from './call.js';
-import { writeEntry, readDescription, writePage, type Entry } from './documents.js';
+import { allows, unauthorized } from '../access/keys.ts';
+import { scopeOfPath } from '../access/scopes.ts';
+import { findEntity, subscriptionPath, type Entity } from '../entities/entity.ts';
+import { ServiceBusError, entityNotFound, badArgument } from '../errors.ts';
+import { type Answer, type Call, isUpdate } from './call.ts';
+import { writeEntry, readDescription, writePage, type Entry } from './documents.ts';
 import {
   deleteEntity,
   getEntity,
@@ -12,13 +12,13 @@ import {
   listSubscriptions,
   noSuchEntity,
   putEntity,
-} from './entity-requests.js';
-import { element, elements, SERVICE_BUS_NAMESPACES, timeText, nameOf } from './xml.js';
-import { authorize } from '../../kit/access/declarations.js';
-import { ATOM_RIGHTS, type EntityRights } from '../access/rights.js';
-import { requireRule, sortedRules, withoutRule, withRule, withRuleReplaced } from '../entities/rule-lists.js';
-import type { Rule } from '../rules/rule.js';
-import { readRule, writeRule } from './rule-description.js';
+} from './entity-requests.ts';
+import { element, elements, SERVICE_BUS_NAMESPACES, timeText, nameOf } from './xml.ts';
+import { authorize } from '../../kit/access/declarations.ts';
+import { ATOM_RIGHTS, type EntityRights } from '../access/rights.ts';
+import { requireRule, sortedRules, withoutRule, withRule, withRuleReplaced } from '../entities/rule-lists.ts';
+import type { Rule } from '../rules/rule.ts';
+import { readRule, writeRule } from './rule-description.ts';
 
 /** The emulator's name for its only namespace. */
 const NAMESPACE_NAME = 'sbemulatorns';

@@ -5,7 +5,7 @@ import {
   type RuleValue,
   type RuleValues,
   type SqlText,
-} from '../rules/rule.js';
+} from '../rules/rule.ts';
 import {
   childOf,
   childrenOf,
@@ -16,8 +16,8 @@ import {
   timeText,
   typeOf,
   type XmlElement,
-} from './xml.js';
-import { badArgument } from '../errors.js';
+} from './xml.ts';
+import { badArgument } from '../errors.ts';
 
 const VALUE_TYPES: readonly RuleValue['type'][] = [
   'string',

@@ -1,6 +1,6 @@
 /** Reads XML by local names, because each SDK uses other prefixes, and writes it. */
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
-import { badArgument } from '../errors.js';
+import { badArgument } from '../errors.ts';
 
 export type { XmlElement };
 

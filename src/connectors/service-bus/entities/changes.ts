@@ -1,7 +1,7 @@
-import type { Change } from '../../../core/registry/types.js';
-import { millisecondsOf, recordOf, type Entity, type EntityRecord } from './entity.js';
-import { ENTITY_KIND } from './names.js';
-import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js';
+import type { Change } from '../../../core/registry/types.ts';
+import { millisecondsOf, recordOf, type Entity, type EntityRecord } from './entity.ts';
+import { ENTITY_KIND } from './names.ts';
+import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.ts';
 
 /** All channels of an entity share a partition, and so do a topic and its subscriptions, so that one journal entry can change them. */
 export function creationOf(

@@ -1,7 +1,7 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { ChannelAddress } from '../../kit/resources/addresses.js';
-import { findEntity } from './entity.js';
-import { channelOf, DEAD_LETTERS, keyOfChannel, PREFIX, TRANSFER_DEAD_LETTERS } from './names.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { ChannelAddress } from '../../kit/resources/addresses.ts';
+import { findEntity } from './entity.ts';
+import { channelOf, DEAD_LETTERS, keyOfChannel, PREFIX, TRANSFER_DEAD_LETTERS } from './names.ts';
 
 const ORIGIN = /^(?:sb:\/\/[^/]+|(?:amqps?|https):\/\/[^/]+\.servicebus\.windows\.net(?::\d+)?)\//;
 

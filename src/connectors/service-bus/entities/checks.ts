@@ -1,6 +1,6 @@
-import { DELETION_WARNING } from '../../kit/resources/resource-manager.js';
-import { ServiceBusError, badArgument } from '../errors.js';
-import { RIGHTS } from './definitions.js';
+import { DELETION_WARNING } from '../../kit/resources/resource-manager.ts';
+import { ServiceBusError, badArgument } from '../errors.ts';
+import { RIGHTS } from './definitions.ts';
 import {
   millisecondsOf,
   splitSubscriptionPath,
@@ -8,7 +8,7 @@ import {
   type EntityKind,
   type EntityRecord,
   type EntitySettings,
-} from './entity.js';
+} from './entity.ts';
 
 const PATH_LENGTH_MAX = 260;
 const SUBSCRIPTION_NAME_LENGTH_MAX = 50;

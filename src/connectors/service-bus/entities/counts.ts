@@ -1,8 +1,8 @@
-import { BrokerError } from '../../../core/errors.js';
-import { isEmpty } from '../../../core/queue-state.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { QueueStats } from '../../../core/queue-stats-types.js';
-import { subscriptionsOf, type Entity } from './entity.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { isEmpty } from '../../../core/queue-state.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
+import { subscriptionsOf, type Entity } from './entity.ts';
 
 /** An entity's messages as Azure counts them. */
 export interface MessageCounts {

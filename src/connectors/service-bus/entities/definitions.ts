@@ -1,6 +1,6 @@
 // Entities as the configuration file, the admin API and the importers define them. The fields have the names that Azure's SDKs use.
 import * as v from 'valibot';
-import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../../input/schemas/shapes.js';
+import { filledText, oneOf, structure, tableOf, textLike, whole } from '../../../input/schemas/shapes.ts';
 
 export const STATUSES = ['Active', 'Disabled', 'SendDisabled', 'ReceiveDisabled'] as const;
 export const RIGHTS = ['Send', 'Listen', 'Manage'] as const;

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { ACCESSES } from '../../../core/access/resource.js';
-import { COMMITS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { ServiceBusConfig } from '../config.js';
-import { entityNotFound, ServiceBusError } from '../errors.js';
-import { defaultRule, type Rule } from '../rules/rule.js';
-import { checkEntityStrictly } from '../strict/entity-rules.js';
-import { checkPath, checkSettings } from './checks.js';
-import { countMessages, requireEmpty, type MessageCounts } from './counts.js';
-import { creationOf, deletionOf } from './changes.js';
-import { checkRules } from './rule-lists.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { ACCESSES } from '../../../core/access/resource.ts';
+import { COMMITS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { ServiceBusConfig } from '../config.ts';
+import { entityNotFound, ServiceBusError } from '../errors.ts';
+import { defaultRule, type Rule } from '../rules/rule.ts';
+import { checkEntityStrictly } from '../strict/entity-rules.ts';
+import { checkPath, checkSettings } from './checks.ts';
+import { countMessages, requireEmpty, type MessageCounts } from './counts.ts';
+import { creationOf, deletionOf } from './changes.ts';
+import { checkRules } from './rule-lists.ts';
 import {
   BY_KIND,
   DEFAULT_SETTINGS,
@@ -25,13 +25,13 @@ import {
   type EntityKind,
   type EntityRecord,
   type EntitySettings,
-} from './entity.js';
-import { channelOf, ENTITY_KIND } from './names.js';
-import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import { ENTITY_CHANGE } from '../access/rights.js';
-import { untilSubscribed, attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.js';
-import type { Change } from '../../../core/registry/types.js';
+} from './entity.ts';
+import { channelOf, ENTITY_KIND } from './names.ts';
+import { DEAD_LETTER_QUEUE_SETTINGS, queueSettingsOf } from './queue-settings.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import { ENTITY_CHANGE } from '../access/rights.ts';
+import { untilSubscribed, attachInternalSubscriptions } from '../../kit/resources/attach-subscriptions.ts';
+import type { Change } from '../../../core/registry/types.ts';
 
 const SUBSCRIPTIONS_PER_TOPIC_MAX = 2_000;
 /** How many subscriptions of a topic are deleted in one change. */

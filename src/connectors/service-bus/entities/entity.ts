@@ -1,9 +1,9 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { RegistryIndex, RegistryView } from '../../../core/registry/types.js';
-import { entityNotFound, ServiceBusError } from '../errors.js';
-import type { Rule } from '../rules/rule.js';
-import { DURATION, type RIGHTS, type STATUSES } from './definitions.js';
-import { channelOf, DEAD_LETTERS, ENTITY_KIND, SUBSCRIPTIONS, TRANSFER_DEAD_LETTERS } from './names.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
+import { entityNotFound, ServiceBusError } from '../errors.ts';
+import type { Rule } from '../rules/rule.ts';
+import { DURATION, type RIGHTS, type STATUSES } from './definitions.ts';
+import { channelOf, DEAD_LETTERS, ENTITY_KIND, SUBSCRIPTIONS, TRANSFER_DEAD_LETTERS } from './names.ts';
 
 /** The largest duration of .NET, which stands for "never". */
 export const UNLIMITED = 'P10675199DT2H48M5.4775807S';

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../../../core/channel-name.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
 
 export const PREFIX = 'servicebus.';
 /** The registry kind of queues, topics and subscriptions. The key is the entity's path in lower case, because paths ignore case. */

@@ -1,6 +1,6 @@
-import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
-import { millisecondsOf, totalMegabytesOf, type EntityRecord } from './entity.js';
-import { SESSION_SEPARATOR } from '../../kit/session-groups.js';
+import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.ts';
+import { millisecondsOf, totalMegabytesOf, type EntityRecord } from './entity.ts';
+import { SESSION_SEPARATOR } from '../../kit/session-groups.ts';
 
 /** The scheme of the dead-letter router. The rest of a route is the key of the entity. */
 export const DEAD_LETTER_SCHEME = 'servicebus';

@@ -1,9 +1,9 @@
 /** Checks and changes the list of a subscription's rules. Rule names ignore case. */
-import { BrokerError } from '../../../core/errors.js';
-import { entityNotFound, ServiceBusError } from '../errors.js';
-import { compileRule } from '../rules/compile.js';
-import type { Rule } from '../rules/rule.js';
-import type { Entity } from './entity.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { entityNotFound, ServiceBusError } from '../errors.ts';
+import { compileRule } from '../rules/compile.ts';
+import type { Rule } from '../rules/rule.ts';
+import type { Entity } from './entity.ts';
 
 export const RULES_PER_SUBSCRIPTION_MAX = 2_000;
 const NAME_LENGTH_MAX = 50;

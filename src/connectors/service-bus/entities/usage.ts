@@ -1,11 +1,11 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { periodOf, type Timer } from '../../../base/clock.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { RegistryIndex } from '../../../core/registry/types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { scheduledIn } from './counts.js';
-import type { Entities } from './entities.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { periodOf, type Timer } from '../../../base/clock.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { RegistryIndex } from '../../../core/registry/types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { scheduledIn } from './counts.ts';
+import type { Entities } from './entities.ts';
 import {
   entityOf,
   findEntity,
@@ -13,11 +13,11 @@ import {
   subscriptionsOf,
   type Entity,
   type EntityRecord,
-} from './entity.js';
-import { ENTITY_KIND } from './names.js';
-import { isInUse, lastUsedAt } from '../../../core/queue-state.js';
-import type { ServedBy } from '../../../core/ports/services.js';
-import { ENTITY_USE } from './services.js';
+} from './entity.ts';
+import { ENTITY_KIND } from './names.ts';
+import { isInUse, lastUsedAt } from '../../../core/queue-state.ts';
+import type { ServedBy } from '../../../core/ports/services.ts';
+import { ENTITY_USE } from './services.ts';
 
 /** How often idle entities are looked for. */
 export const SWEEP_MS = 10_000;

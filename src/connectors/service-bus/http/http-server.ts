@@ -1,20 +1,20 @@
 /** HTTP on the Service Bus port: the management API, the health check, and upgrades to WebSockets. */
 import type { Socket } from 'node:net';
-import { OVER_BUDGET_TEXT } from '../../../base/body-budget.js';
-import { browserGuard } from '../../../transport/browser-guard/guard.js';
-import type { ServerContext, SessionContext } from '../../kit/hosting/protocol.js';
-import { inOrder } from '../../../transport/http/head-step.js';
-import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.js';
-import type { HttpExchange } from '../../../transport/http1/exchange.js';
-import { Http1Server } from '../../../transport/http1/server.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import { isSecure } from '../../../transport/net/tls-gate.js';
-import { grantOf } from '../access/grants.js';
-import type { Answer } from '../atom/call.js';
-import { operationOf } from '../atom/routes.js';
-import { element, elements } from '../atom/xml.js';
-import { ServiceBusError, serviceBusErrorOf, badArgument } from '../errors.js';
-import type { Shared } from '../shared.js';
+import { OVER_BUDGET_TEXT } from '../../../base/body-budget.ts';
+import { browserGuard } from '../../../transport/browser-guard/guard.ts';
+import type { ServerContext, SessionContext } from '../../kit/hosting/protocol.ts';
+import { inOrder } from '../../../transport/http/head-step.ts';
+import { DEFAULT_HTTP_LIMITS } from '../../../transport/http1/limits.ts';
+import type { HttpExchange } from '../../../transport/http1/exchange.ts';
+import { Http1Server } from '../../../transport/http1/server.ts';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import { isSecure } from '../../../transport/net/tls-gate.ts';
+import { grantOf } from '../access/grants.ts';
+import type { Answer } from '../atom/call.ts';
+import { operationOf } from '../atom/routes.ts';
+import { element, elements } from '../atom/xml.ts';
+import { ServiceBusError, serviceBusErrorOf, badArgument } from '../errors.ts';
+import type { Shared } from '../shared.ts';
 
 export const BODY_BYTES_MAX = 256 * 1024;
 const WEB_SOCKET_PATH = /^\/+(\$|%24)servicebus\/websocket\/?(\?|$)/i;

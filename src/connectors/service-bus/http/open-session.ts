@@ -1,15 +1,15 @@
 import type { Duplex } from 'node:stream';
-import { realTime } from '../../../base/clock.js';
-import { logRefusal } from '../../../base/refusal-log.js';
-import { isJoinExpected } from '../../../transport/amqp10/connection.js';
-import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import type { PeerConnection } from '../../../transport/net/tcp-listener.js';
-import type { Shared } from '../shared.js';
-import type { HttpServer } from './http-server.js';
-import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.js';
-import { WebSocketStream } from '../../../transport/web-socket/stream.js';
-import { inputOf } from '../../../transport/net/connection-input.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { realTime } from '../../../base/clock.ts';
+import { logRefusal } from '../../../base/refusal-log.ts';
+import { isJoinExpected } from '../../../transport/amqp10/connection.ts';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.ts';
+import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
+import type { Shared } from '../shared.ts';
+import type { HttpServer } from './http-server.ts';
+import { acceptWebSocket, replyUpgradeRequired } from '../../../transport/web-socket/acceptor.ts';
+import { WebSocketStream } from '../../../transport/web-socket/stream.ts';
+import { inputOf } from '../../../transport/net/connection-input.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** As in Azure, a connection is closed if it has shown no token after this long. Where none is needed, it must have sent something. */
 export const FIRST_TOKEN_MS_MAX = 20_000;

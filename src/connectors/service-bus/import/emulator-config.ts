@@ -1,8 +1,8 @@
-import { ContentError } from '../../../input/files/problem.js';
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import type { Plan } from './plan.js';
-import { fieldsOf, refuseMisplacedRule, declaredRule } from './rules.js';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import type { Plan } from './plan.ts';
+import { fieldsOf, refuseMisplacedRule, declaredRule } from './rules.ts';
 
 /** An object of the file. The emulator ignores the case of keys. */
 interface Item {

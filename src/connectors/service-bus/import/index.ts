@@ -1,12 +1,12 @@
-import { parseJson } from '../../../input/files/json.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { FileError } from '../../../input/files/read-file.js';
-import type { ForeignFile, Importer } from '../../kit/importer.js';
-import { isTable, type Table } from '../../../input/schemas/read.js';
-import { importTemplate } from './arm/template.js';
-import { importEmulatorConfig } from './emulator-config.js';
-import { Plan } from './plan.js';
-import { fieldsOf } from './rules.js';
+import { parseJson } from '../../../input/files/json.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { FileError } from '../../../input/files/read-file.ts';
+import type { ForeignFile, Importer } from '../../kit/importer.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
+import { importTemplate } from './arm/template.ts';
+import { importEmulatorConfig } from './emulator-config.ts';
+import { Plan } from './plan.ts';
+import { fieldsOf } from './rules.ts';
 
 /** Both formats may have comments, so they are recognized by their text. */
 const has = ({ text }: ForeignFile, pattern: RegExp): boolean => /^\s*[{/]/.test(text) && pattern.test(text);

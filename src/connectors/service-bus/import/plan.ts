@@ -1,18 +1,18 @@
 import type * as v from 'valibot';
-import { BrokerError } from '../../../core/errors.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { asBoolean, asNumber, asText } from '../../../input/files/scalars.js';
-import { readShape, type Table } from '../../../input/schemas/read.js';
-import { filled, type ImportedFile } from '../../kit/importer.js';
-import { checkPath, checkSettings } from '../entities/checks.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
+import { readShape, type Table } from '../../../input/schemas/read.ts';
+import { filled, type ImportedFile } from '../../kit/importer.ts';
+import { checkPath, checkSettings } from '../entities/checks.ts';
 import {
   queueDefinition,
   STATUSES,
   subscriptionDefinition,
   topicDefinition,
-} from '../entities/definitions.js';
-import { DEFAULT_SETTINGS, subscriptionPath, withSlashes, type EntityKind } from '../entities/entity.js';
-import { checkedRule } from './rules.js';
+} from '../entities/definitions.ts';
+import { DEFAULT_SETTINGS, subscriptionPath, withSlashes, type EntityKind } from '../entities/entity.ts';
+import { checkedRule } from './rules.ts';
 
 const SCHEMAS: Readonly<Record<EntityKind, v.GenericSchema>> = {
   queue: queueDefinition,

@@ -1,12 +1,12 @@
-import { BrokerError } from '../../../core/errors.js';
-import { ContentError } from '../../../input/files/problem.js';
-import { asText } from '../../../input/files/scalars.js';
-import { isTable, readShape, type Table } from '../../../input/schemas/read.js';
-import { filled } from '../../kit/importer.js';
-import { ruleDefinition } from '../entities/definitions.js';
-import { checkRules } from '../entities/rule-lists.js';
-import { ruleOf } from '../resources/rule-definitions.js';
-import { CORRELATION_FIELDS } from '../rules/rule.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { ContentError } from '../../../input/files/problem.ts';
+import { asText } from '../../../input/files/scalars.ts';
+import { isTable, readShape, type Table } from '../../../input/schemas/read.ts';
+import { filled } from '../../kit/importer.ts';
+import { ruleDefinition } from '../entities/definitions.ts';
+import { checkRules } from '../entities/rule-lists.ts';
+import { ruleOf } from '../resources/rule-definitions.ts';
+import { CORRELATION_FIELDS } from '../rules/rule.ts';
 
 /** They do not change what a SQL expression means. */
 const SQL_OPTIONS = ['compatibilitylevel', 'requirespreprocessing'];

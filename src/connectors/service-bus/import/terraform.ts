@@ -1,9 +1,9 @@
-import type { Table } from '../../../input/schemas/read.js';
-import { filled } from '../../kit/importer.js';
-import { NotKnown, notKnown, orElse } from '../../kit/not-known.js';
-import type { TerraformMapping, TerraformResource } from '../../kit/terraform.js';
-import { subscriptionPath, type EntityKind } from '../entities/entity.js';
-import { Plan } from './plan.js';
+import type { Table } from '../../../input/schemas/read.ts';
+import { filled } from '../../kit/importer.ts';
+import { NotKnown, notKnown, orElse } from '../../kit/not-known.ts';
+import type { TerraformMapping, TerraformResource } from '../../kit/terraform.ts';
+import { subscriptionPath, type EntityKind } from '../entities/entity.ts';
+import { Plan } from './plan.ts';
 
 const RULE = 'azurerm_servicebus_subscription_rule';
 const KINDS: readonly EntityKind[] = ['queue', 'topic', 'subscription'];

@@ -1,5 +1,5 @@
-import { DEAD_LETTERS, TRANSFER_DEAD_LETTERS } from '../entities/names.js';
-import { decodeUriLeniently } from '../../../base/percent.js';
+import { DEAD_LETTERS, TRANSFER_DEAD_LETTERS } from '../entities/names.ts';
+import { decodeUriLeniently } from '../../../base/percent.ts';
 
 /** What a link's address names. */
 export interface Address {

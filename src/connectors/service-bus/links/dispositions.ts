@@ -1,16 +1,16 @@
-import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
+import type { LeaseToken, Settlement } from '../../../core/queue-types.ts';
 import {
   ACCEPTED,
   RELEASED,
   type DeliveryState,
   type Outcome,
-} from '../../../transport/amqp10/delivery-state.js';
-import type { OutgoingDelivery } from '../../../transport/amqp10/dialect.js';
-import { NO_FIELDS, of } from '../../../transport/amqp10/types/value.js';
-import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.js';
-import type { Peer } from '../session/peer.js';
-import { notAllowed } from '../session/refusals.js';
-import type { Endpoint } from './endpoint.js';
+} from '../../../transport/amqp10/delivery-state.ts';
+import type { OutgoingDelivery } from '../../../transport/amqp10/dialect.ts';
+import { NO_FIELDS, of } from '../../../transport/amqp10/types/value.ts';
+import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.ts';
+import type { Peer } from '../session/peer.ts';
+import { notAllowed } from '../session/refusals.ts';
+import type { Endpoint } from './endpoint.ts';
 import {
   commitSettlements,
   COMPLETE,
@@ -22,7 +22,7 @@ import {
   RELEASE,
   underLock,
   type Disposition,
-} from './settlement.js';
+} from './settlement.ts';
 
 export type Locked = OutgoingDelivery<LeaseToken>;
 

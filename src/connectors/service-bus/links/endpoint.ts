@@ -1,16 +1,16 @@
 /** The entity behind a link or a management request, and what ends a link to it. */
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { Link } from '../../../transport/amqp10/dialect.js';
-import { findEntity, withSlashes, requireEnabled, type Entity } from '../entities/entity.js';
-import { entityNotFound } from '../errors.js';
-import type { Peer } from '../session/peer.js';
-import { notAllowed } from '../session/refusals.js';
-import { isDiverted } from '../strict/send-via.js';
-import type { Shared } from '../shared.js';
-import type { Address } from './address.js';
-import { requireNeeds } from '../../kit/access/declarations.js';
-import type { EntityRights } from '../access/rights.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { Link } from '../../../transport/amqp10/dialect.ts';
+import { findEntity, withSlashes, requireEnabled, type Entity } from '../entities/entity.ts';
+import { entityNotFound } from '../errors.ts';
+import type { Peer } from '../session/peer.ts';
+import { notAllowed } from '../session/refusals.ts';
+import { isDiverted } from '../strict/send-via.ts';
+import type { Shared } from '../shared.ts';
+import type { Address } from './address.ts';
+import { requireNeeds } from '../../kit/access/declarations.ts';
+import type { EntityRights } from '../access/rights.ts';
 
 /** An entity or one of its dead-letter queues, as one client uses it. */
 export class Endpoint {

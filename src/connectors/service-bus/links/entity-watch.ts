@@ -1,5 +1,5 @@
-import type { RegistryView } from '../../../core/registry/types.js';
-import { ENTITY_KIND } from '../entities/names.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { ENTITY_KIND } from '../entities/names.ts';
 
 /** Tells links of changes to their entities. A change costs nothing for the links of other entities. */
 export class EntityWatch {

@@ -3,9 +3,9 @@
  * All 16 bytes are masked with a hash of the queue, and the last five then tell the tokens of other queues from its own.
  */
 import { createHash } from 'node:crypto';
-import type { LeaseToken } from '../../../core/queue-types.js';
-import { uuidBytes, uuidText } from '../../../transport/amqp10/types/value.js';
-import type { Endpoint } from './endpoint.js';
+import type { LeaseToken } from '../../../core/queue-types.ts';
+import { uuidBytes, uuidText } from '../../../transport/amqp10/types/value.ts';
+import type { Endpoint } from './endpoint.ts';
 
 type Lease = Pick<LeaseToken, 'sequence' | 'attempt'>;
 

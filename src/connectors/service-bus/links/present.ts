@@ -1,12 +1,12 @@
-import type { BrowsedMessage } from '../../../core/browse-types.js';
-import { PARKED } from '../../../core/commit-types.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { deadLetterNumberOf } from '../messages/dead-letters.js';
-import type { Presentation } from '../messages/delivered.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { NO_FACTS } from '../messages/origin.js';
-import type { Endpoint } from './endpoint.js';
-import { inClientTime, type Clock } from '../../../base/clock.js';
+import type { BrowsedMessage } from '../../../core/browse-types.ts';
+import { PARKED } from '../../../core/commit-types.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { deadLetterNumberOf } from '../messages/dead-letters.ts';
+import type { Presentation } from '../messages/delivered.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { NO_FACTS } from '../messages/origin.ts';
+import type { Endpoint } from './endpoint.ts';
+import { inClientTime, type Clock } from '../../../base/clock.ts';
 
 /** Azure shows the messages of a session as locked for ever, because only the session's lock ends. */
 export function lockedUntilOf(

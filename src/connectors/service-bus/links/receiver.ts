@@ -1,16 +1,16 @@
-import { realTime, type Timer } from '../../../base/clock.js';
-import { InjectedFault } from '../../../core/ports/faults.js';
-import type { Delivery, LeaseToken, MessageSelector, Settlement } from '../../../core/queue-types.js';
-import type { AttachAnswer, OutgoingLink, Sender } from '../../../transport/amqp10/dialect.js';
-import { pause } from '../../kit/delivery/pause.js';
-import type { Peer } from '../session/peer.js';
-import { isKind } from '../session/refusals.js';
-import { Dispositions, type Locked } from './dispositions.js';
-import type { Endpoint } from './endpoint.js';
-import { LockTokens } from './lock-tokens.js';
-import { lockedUntilOf, present } from './present.js';
-import type { SessionLock } from './session-lock.js';
-import { requeue } from '../../../core/lease-ends.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import { InjectedFault } from '../../../core/ports/faults.ts';
+import type { Delivery, LeaseToken, MessageSelector, Settlement } from '../../../core/queue-types.ts';
+import type { AttachAnswer, OutgoingLink, Sender } from '../../../transport/amqp10/dialect.ts';
+import { pause } from '../../kit/delivery/pause.ts';
+import type { Peer } from '../session/peer.ts';
+import { isKind } from '../session/refusals.ts';
+import { Dispositions, type Locked } from './dispositions.ts';
+import type { Endpoint } from './endpoint.ts';
+import { LockTokens } from './lock-tokens.ts';
+import { lockedUntilOf, present } from './present.ts';
+import type { SessionLock } from './session-lock.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 const RECEIVE = { messagesMax: 500, bytesMax: 512 * 1024, waitMs: 20_000 } as const;
 /** A partition that is changing its leader ends waits early, and must not be asked again at once. */

@@ -1,12 +1,12 @@
-import { realTime, type Timer, inClientTime } from '../../../base/clock.js';
-import type { AcquiredLock, GroupLock } from '../../../core/lock-types.js';
-import type { OutgoingLink } from '../../../transport/amqp10/dialect.js';
-import { sessionIdOf } from '../../kit/session-groups.js';
-import type { Peer } from '../session/peer.js';
-import { isKind } from '../session/refusals.js';
-import type { Dispositions } from './dispositions.js';
-import type { Endpoint } from './endpoint.js';
-import { sessionLockLost } from './settlement.js';
+import { realTime, type Timer, inClientTime } from '../../../base/clock.ts';
+import type { AcquiredLock, GroupLock } from '../../../core/lock-types.ts';
+import type { OutgoingLink } from '../../../transport/amqp10/dialect.ts';
+import { sessionIdOf } from '../../kit/session-groups.ts';
+import type { Peer } from '../session/peer.ts';
+import { isKind } from '../session/refusals.ts';
+import type { Dispositions } from './dispositions.ts';
+import type { Endpoint } from './endpoint.ts';
+import { sessionLockLost } from './settlement.ts';
 
 /**
  * The link of an expired lock ends this much later, in real time. Azure is late too, so a receiver whose wait for more messages is as

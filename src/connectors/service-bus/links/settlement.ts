@@ -1,15 +1,15 @@
 /** What settling a locked message means in the core, whether it comes on a link, in a management request or in a transaction. */
-import type { CommittedSettlement } from '../../../core/commit-types.js';
-import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
-import { as, NO_FIELDS, type Fields } from '../../../transport/amqp10/types/value.js';
-import { ServiceBusError } from '../errors.js';
-import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { isKind, notAllowed } from '../session/refusals.js';
-import type { Shared } from '../shared.js';
-import type { Endpoint } from './endpoint.js';
-import { requeue } from '../../../core/lease-ends.js';
-import type { Peer } from '../session/peer.js';
+import type { CommittedSettlement } from '../../../core/commit-types.ts';
+import type { LeaseToken, Settlement } from '../../../core/queue-types.ts';
+import { as, NO_FIELDS, type Fields } from '../../../transport/amqp10/types/value.ts';
+import { ServiceBusError } from '../errors.ts';
+import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { isKind, notAllowed } from '../session/refusals.ts';
+import type { Shared } from '../shared.ts';
+import type { Endpoint } from './endpoint.ts';
+import { requeue } from '../../../core/lease-ends.ts';
+import type { Peer } from '../session/peer.ts';
 
 /** The properties that a message may have after a settlement has changed them: twice those of a send. */
 const CHANGED_PROPERTY_BYTES_MAX = 128 * 1024;

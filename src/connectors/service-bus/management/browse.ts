@@ -1,6 +1,6 @@
-import type { BrowsedMessage, MessageRange } from '../../../core/browse-types.js';
-import { sessionChannel } from '../../kit/session-groups.js';
-import type { Endpoint } from '../links/endpoint.js';
+import type { BrowsedMessage, MessageRange } from '../../../core/browse-types.ts';
+import { sessionChannel } from '../../kit/session-groups.ts';
+import type { Endpoint } from '../links/endpoint.ts';
 
 const PAGE = { messagesMax: 1_000, bytesMax: 1024 * 1024 } as const;
 

@@ -1,8 +1,8 @@
-import type { BrowsedMessage } from '../../../core/browse-types.js';
-import type { Endpoint } from '../links/endpoint.js';
-import { deadLetterNumberOf } from '../messages/dead-letters.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { browse } from './browse.js';
+import type { BrowsedMessage } from '../../../core/browse-types.ts';
+import type { Endpoint } from '../links/endpoint.ts';
+import { deadLetterNumberOf } from '../messages/dead-letters.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { browse } from './browse.ts';
 
 /** The dead-letter queues whose index a node keeps. The one that was used longest ago is dropped. */
 const QUEUES_MAX = 64;

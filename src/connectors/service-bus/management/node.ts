@@ -1,15 +1,15 @@
 /** The management node of an entity, which answers requests about messages, locks, sessions and rules. */
-import type { Link } from '../../../transport/amqp10/dialect.js';
-import type { NodeReply, NodeRequest, RequestNodes } from '../../../transport/amqp10/request-nodes.js';
-import { as, NO_FIELDS, of, type FieldsInput } from '../../../transport/amqp10/types/value.js';
-import { ServiceBusError, badArgument } from '../errors.js';
-import type { Address } from '../links/address.js';
-import { Endpoint, holdGrant } from '../links/endpoint.js';
-import type { Peer } from '../session/peer.js';
-import { OPERATIONS } from './operations/index.js';
-import { Arguments } from './request.js';
-import { LINK_RIGHTS, NODE_RIGHTS, type EntityRights } from '../access/rights.js';
-import { authorize } from '../../kit/access/declarations.js';
+import type { Link } from '../../../transport/amqp10/dialect.ts';
+import type { NodeReply, NodeRequest, RequestNodes } from '../../../transport/amqp10/request-nodes.ts';
+import { as, NO_FIELDS, of, type FieldsInput } from '../../../transport/amqp10/types/value.ts';
+import { ServiceBusError, badArgument } from '../errors.ts';
+import type { Address } from '../links/address.ts';
+import { Endpoint, holdGrant } from '../links/endpoint.ts';
+import type { Peer } from '../session/peer.ts';
+import { OPERATIONS } from './operations/index.ts';
+import { Arguments } from './request.ts';
+import { LINK_RIGHTS, NODE_RIGHTS, type EntityRights } from '../access/rights.ts';
+import { authorize } from '../../kit/access/declarations.ts';
 
 const VENDOR = 'com.microsoft:';
 /** How much larger than its entity's largest message a request may be. */

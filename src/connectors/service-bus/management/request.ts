@@ -1,14 +1,14 @@
-import type { LeaseToken } from '../../../core/queue-types.js';
-import { as, type Fields, type FieldsInput, type Value } from '../../../transport/amqp10/types/value.js';
-import { sessionChannel } from '../../kit/session-groups.js';
-import { ServiceBusError, badArgument } from '../errors.js';
-import type { Endpoint } from '../links/endpoint.js';
-import { LockTokens } from '../links/lock-tokens.js';
-import type { SessionLock } from '../links/session-lock.js';
-import { lockLost, sessionLockLost } from '../links/settlement.js';
-import type { Peer } from '../session/peer.js';
-import { notAllowed } from '../session/refusals.js';
-import type { Transaction } from '../transactions/transaction.js';
+import type { LeaseToken } from '../../../core/queue-types.ts';
+import { as, type Fields, type FieldsInput, type Value } from '../../../transport/amqp10/types/value.ts';
+import { sessionChannel } from '../../kit/session-groups.ts';
+import { ServiceBusError, badArgument } from '../errors.ts';
+import type { Endpoint } from '../links/endpoint.ts';
+import { LockTokens } from '../links/lock-tokens.ts';
+import type { SessionLock } from '../links/session-lock.ts';
+import { lockLost, sessionLockLost } from '../links/settlement.ts';
+import type { Peer } from '../session/peer.ts';
+import { notAllowed } from '../session/refusals.ts';
+import type { Transaction } from '../transactions/transaction.ts';
 
 /** The tokens, sequence numbers or messages in one request. */
 const ITEMS_MAX = 5_000;

@@ -1,21 +1,21 @@
 /** Rules as the management node's requests and replies hold them. */
-import { as, NO_FIELDS, of, optional, type Value } from '../../../transport/amqp10/types/value.js';
-import type { Entity } from '../entities/entity.js';
-import type { Endpoint } from '../links/endpoint.js';
-import { fromAmqp, toAmqp } from '../rules/amqp-values.js';
-import { compileValue } from '../rules/compile.js';
+import { as, NO_FIELDS, of, optional, type Value } from '../../../transport/amqp10/types/value.ts';
+import type { Entity } from '../entities/entity.ts';
+import type { Endpoint } from '../links/endpoint.ts';
+import { fromAmqp, toAmqp } from '../rules/amqp-values.ts';
+import { compileValue } from '../rules/compile.ts';
 import {
   CORRELATION_FIELDS,
   type Rule,
   type RuleFilter,
   type RuleValue,
   type SqlText,
-} from '../rules/rule.js';
-import { fits, isInteger, isReal, isTemporal } from '../rules/sql/values.js';
-import { formatIsoDuration, formatTime } from '../rules/ticks.js';
-import { notAllowed } from '../session/refusals.js';
-import { Arguments } from './request.js';
-import { badArgument } from '../errors.js';
+} from '../rules/rule.ts';
+import { fits, isInteger, isReal, isTemporal } from '../rules/sql/values.ts';
+import { formatIsoDuration, formatTime } from '../rules/ticks.ts';
+import { notAllowed } from '../session/refusals.ts';
+import { Arguments } from './request.ts';
+import { badArgument } from '../errors.ts';
 
 /** The codes of filters are one digit shorter than the others. */
 const DESCRIPTORS = {

@@ -1,9 +1,9 @@
-import { readBody } from '../../../transport/amqp10/message/read.js';
-import { splitMessage } from '../../../transport/amqp10/message/sections.js';
-import type { Value } from '../../../transport/amqp10/types/value.js';
-import type { BodyDecoder } from '../../kit/decoding/body-decoder.js';
-import { JsonWriter } from '../../kit/decoding/json-writer.js';
-import { formatValue } from './text.js';
+import { readBody } from '../../../transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../transport/amqp10/message/sections.ts';
+import type { Value } from '../../../transport/amqp10/types/value.ts';
+import type { BodyDecoder } from '../../kit/decoding/body-decoder.ts';
+import { JsonWriter } from '../../kit/decoding/json-writer.ts';
+import { formatValue } from './text.ts';
 
 /** The descriptor of a data, sequence or value section, in hex. */
 const SECTION = /^00(?:53|800{14})7[567]/;

@@ -1,9 +1,9 @@
 /** A message's body as the core stores it, which is what clients of other protocols read. */
 import { isUtf8 } from 'node:buffer';
-import { readBody } from '../../../transport/amqp10/message/read.js';
-import { readDescriptor, splitMessage, type Sections } from '../../../transport/amqp10/message/sections.js';
-import { CODES } from '../../../transport/amqp10/types/composite.js';
-import { Decoder } from '../../../transport/amqp10/types/decoder.js';
+import { readBody } from '../../../transport/amqp10/message/read.ts';
+import { readDescriptor, splitMessage, type Sections } from '../../../transport/amqp10/message/sections.ts';
+import { CODES } from '../../../transport/amqp10/types/composite.ts';
+import { Decoder } from '../../../transport/amqp10/types/decoder.ts';
 
 /**
  * `data` is the content of a single data section, and `string` and `binary` are that of an AMQP value. Any other body has no plain

@@ -1,9 +1,9 @@
-import type { DeadLetter, DeadLetterRouter } from '../../../core/dead-letter-types.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { of } from '../../../transport/amqp10/types/value.js';
-import { channelOf, DEAD_LETTERS } from '../entities/names.js';
-import { expiresSession } from '../strict/receiver-rules.js';
-import { ServiceBusMessage, type MessageChanges } from './message.js';
+import type { DeadLetter, DeadLetterRouter } from '../../../core/dead-letter-types.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { of } from '../../../transport/amqp10/types/value.ts';
+import { channelOf, DEAD_LETTERS } from '../entities/names.ts';
+import { expiresSession } from '../strict/receiver-rules.ts';
+import { ServiceBusMessage, type MessageChanges } from './message.ts';
 
 export const DEAD_LETTER_REASON = 'DeadLetterReason';
 export const DEAD_LETTER_DESCRIPTION = 'DeadLetterErrorDescription';

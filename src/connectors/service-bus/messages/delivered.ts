@@ -1,12 +1,12 @@
 /** What the broker writes into a message when it delivers or shows it. */
-import { readFields, type Properties } from '../../../transport/amqp10/message/read.js';
-import { writeHeader, writeProperties } from '../../../transport/amqp10/message/write.js';
-import { CODES } from '../../../transport/amqp10/types/composite.js';
-import { Encoder, encodeValue } from '../../../transport/amqp10/types/encoder.js';
-import { of, type Fields } from '../../../transport/amqp10/types/value.js';
-import type { BrokerFacts, OtherSections } from './origin.js';
-import { HEADER_TTL_MS_MAX, timeToLiveOf, type Envelope } from './system-properties.js';
-import { formatValue } from './text.js';
+import { readFields, type Properties } from '../../../transport/amqp10/message/read.ts';
+import { writeHeader, writeProperties } from '../../../transport/amqp10/message/write.ts';
+import { CODES } from '../../../transport/amqp10/types/composite.ts';
+import { Encoder, encodeValue } from '../../../transport/amqp10/types/encoder.ts';
+import { of, type Fields } from '../../../transport/amqp10/types/value.ts';
+import type { BrokerFacts, OtherSections } from './origin.ts';
+import { HEADER_TTL_MS_MAX, timeToLiveOf, type Envelope } from './system-properties.ts';
+import { formatValue } from './text.ts';
 
 /** Azure does not annotate an active message. */
 const STATES = { deferred: of.int(1), scheduled: of.int(2) } as const;

@@ -1,16 +1,16 @@
-import { bufferOf } from '../../../base/bytes.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { Origin, StoredMessage } from '../../../core/message.js';
-import { encodeMessage } from '../../../transport/amqp10/message/build.js';
-import { readFields } from '../../../transport/amqp10/message/read.js';
-import { splitMessage } from '../../../transport/amqp10/message/sections.js';
-import { NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
-import { sessionIdOf } from '../../kit/session-groups.js';
-import type { MessageChanges as ActionChanges, RuleMessage } from '../rules/message.js';
-import { bodyPieces, storedBodyOf, type StoredBody } from './body.js';
-import { deliveredEnvelope, type Presentation } from './delivered.js';
-import { encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionList } from './origin.js';
-import type { BrokerFacts, OtherSections } from './origin.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Origin, StoredMessage } from '../../../core/message.ts';
+import { encodeMessage } from '../../../transport/amqp10/message/build.ts';
+import { readFields } from '../../../transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../transport/amqp10/message/sections.ts';
+import { NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.ts';
+import { sessionIdOf } from '../../kit/session-groups.ts';
+import type { MessageChanges as ActionChanges, RuleMessage } from '../rules/message.ts';
+import { bodyPieces, storedBodyOf, type StoredBody } from './body.ts';
+import { deliveredEnvelope, type Presentation } from './delivered.ts';
+import { encodeOrigin, NO_FACTS, ORIGIN_PROTOCOL, readOrigin, sectionList } from './origin.ts';
+import type { BrokerFacts, OtherSections } from './origin.ts';
 import {
   changedEnvelope,
   changedFields,
@@ -19,8 +19,8 @@ import {
   systemPropertiesOf,
   type Envelope,
   type SystemProperties,
-} from './system-properties.js';
-import { tagsWithHeaders } from '../../kit/portable/metadata-headers.js';
+} from './system-properties.ts';
+import { tagsWithHeaders } from '../../kit/portable/metadata-headers.ts';
 
 /** In each part, an entry that is present is set, or removed if its value is undefined. */
 export interface MessageChanges {

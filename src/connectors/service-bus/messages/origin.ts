@@ -2,12 +2,12 @@
  * The stored form of everything in a message but its body and id: the body's form (one byte), the broker's facts (an AMQP list), and the
  * other sections as the client encoded them.
  */
-import { bufferOf } from '../../../base/bytes.js';
-import { splitMessage, type Sections } from '../../../transport/amqp10/message/sections.js';
-import { Decoder } from '../../../transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
-import { as, of, optional } from '../../../transport/amqp10/types/value.js';
-import { BODY_FORMS, type StoredBody } from './body.js';
+import { bufferOf } from '../../../base/bytes.ts';
+import { splitMessage, type Sections } from '../../../transport/amqp10/message/sections.ts';
+import { Decoder } from '../../../transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.ts';
+import { as, of, optional } from '../../../transport/amqp10/types/value.ts';
+import { BODY_FORMS, type StoredBody } from './body.ts';
 
 /** The protocol name in a stored message's origin. */
 export const ORIGIN_PROTOCOL = 'servicebus';

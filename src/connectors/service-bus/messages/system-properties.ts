@@ -1,10 +1,10 @@
 /** Where Service Bus keeps its system properties in an AMQP message. */
-import { encodeMessage } from '../../../transport/amqp10/message/build.js';
-import { readFields, readHeader, readProperties } from '../../../transport/amqp10/message/read.js';
-import type { Header, Properties } from '../../../transport/amqp10/message/read.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.js';
-import type { OtherSections } from './origin.js';
-import { formatValue } from './text.js';
+import { encodeMessage } from '../../../transport/amqp10/message/build.ts';
+import { readFields, readHeader, readProperties } from '../../../transport/amqp10/message/read.ts';
+import type { Header, Properties } from '../../../transport/amqp10/message/read.ts';
+import { as, NO_FIELDS, of, type Fields, type Value } from '../../../transport/amqp10/types/value.ts';
+import type { OtherSections } from './origin.ts';
+import { formatValue } from './text.ts';
 
 export interface SystemProperties {
   readonly messageId?: string | undefined;

@@ -1,6 +1,6 @@
-import { formatDecimal } from '../../../transport/amqp10/types/decimal.js';
-import { as, type Value } from '../../../transport/amqp10/types/value.js';
-import { formatIsoDuration, formatTime, ticksOfMs, TIME_MIN } from '../rules/ticks.js';
+import { formatDecimal } from '../../../transport/amqp10/types/decimal.ts';
+import { as, type Value } from '../../../transport/amqp10/types/value.ts';
+import { formatIsoDuration, formatTime, ticksOfMs, TIME_MIN } from '../rules/ticks.ts';
 
 const CODE_POINT_MAX = 0x10ffff;
 

@@ -1,7 +1,7 @@
-import type { Translator } from '../../../core/message.js';
-import { readFields } from '../../../transport/amqp10/message/read.js';
-import { ORIGIN_PROTOCOL, readOrigin } from './origin.js';
-import { formatValue } from './text.js';
+import type { Translator } from '../../../core/message.ts';
+import { readFields } from '../../../transport/amqp10/message/read.ts';
+import { ORIGIN_PROTOCOL, readOrigin } from './origin.ts';
+import { formatValue } from './text.ts';
 
 /** Other protocols see the application properties as tags. */
 const translate: Translator = (origin) => {

@@ -1,7 +1,7 @@
-import type { ServiceBusConfig } from '../config.js';
-import { requireEnabled, type Entity } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import type { ServiceBusMessage } from '../messages/message.js';
+import type { ServiceBusConfig } from '../config.ts';
+import { requireEnabled, type Entity } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
 
 const ID_LENGTH_MAX = 128;
 const PROPERTY_BYTES_MAX = 64 * 1024;

@@ -1,12 +1,12 @@
-import type { Steps } from '../../../base/slices.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { Entity } from '../entities/entity.js';
-import { deadLetteredFor } from '../messages/dead-letters.js';
-import type { ServiceBusMessage } from '../messages/message.js';
-import { matchRules, type RuleMiss } from '../rules/match.js';
-import { channelFor, deadLetterTo, outgoingTo, type Sending } from './outgoing.js';
-import { isInternalSubscriptionName } from '../../../core/channel-name.js';
+import type { Steps } from '../../../base/slices.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Entity } from '../entities/entity.ts';
+import { deadLetteredFor } from '../messages/dead-letters.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
+import { matchRules, type RuleMiss } from '../rules/match.ts';
+import { channelFor, deadLetterTo, outgoingTo, type Sending } from './outgoing.ts';
+import { isInternalSubscriptionName } from '../../../core/channel-name.ts';
 
 /** How many of a subscription's rules a reason names. */
 const EXPLAINED_RULES_MAX = 5;

@@ -1,20 +1,20 @@
-import { Slice, runAtOnce } from '../../../base/slices.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { keptBySender, type OutgoingMessage } from '../../../core/message.js';
-import type { Delivery, SettleReport } from '../../../core/queue-types.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import type { ServiceBusConfig } from '../config.js';
-import type { Entities } from '../entities/entities.js';
-import { findEntity, type Entity } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import { deadLetteredFor } from '../messages/dead-letters.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { checkSend } from './checks.js';
-import { deadLetterTo, inBatches, type Sending } from './outgoing.js';
-import { sendAll } from './publisher.js';
-import type { Router } from './router.js';
-import { move, requireStored } from '../../kit/delivery/move.js';
+import { Slice, runAtOnce } from '../../../base/slices.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { keptBySender, type OutgoingMessage } from '../../../core/message.ts';
+import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { ServiceBusConfig } from '../config.ts';
+import type { Entities } from '../entities/entities.ts';
+import { findEntity, type Entity } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import { deadLetteredFor } from '../messages/dead-letters.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { checkSend } from './checks.ts';
+import { deadLetterTo, inBatches, type Sending } from './outgoing.ts';
+import { sendAll } from './publisher.ts';
+import type { Router } from './router.ts';
+import { move, requireStored } from '../../kit/delivery/move.ts';
 
 const HOPS_MAX = 4;
 

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.js';
-import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { findEntity, type Entity } from '../entities/entity.js';
-import { channelOf, DEAD_LETTERS, ENTITY_KIND } from '../entities/names.js';
-import type { Forwarder } from './forwarder.js';
-import { Supervisor } from '../../kit/delivery/supervisor.js';
-import { targetOfQueue } from '../../kit/delivery/target-failures.js';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.ts';
+import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { findEntity, type Entity } from '../entities/entity.ts';
+import { channelOf, DEAD_LETTERS, ENTITY_KIND } from '../entities/names.ts';
+import type { Forwarder } from './forwarder.ts';
+import { Supervisor } from '../../kit/delivery/supervisor.ts';
+import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
 
 /** The messages of one queue, and their bytes, that are being moved at once. */
 const WINDOW = 200;

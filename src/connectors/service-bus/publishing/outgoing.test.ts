@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { channelName } from '../../../core/channel-name.js';
-import { inBatches } from './outgoing.js';
+import { channelName } from '../../../core/channel-name.ts';
+import { inBatches } from './outgoing.ts';
 
 it.each([
   [5_001, 1],

@@ -1,8 +1,8 @@
-import { asSideCopy, type OutgoingMessage, type Provenance } from '../../../core/message.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Entity } from '../entities/entity.js';
-import { sessionChannel } from '../../kit/session-groups.js';
-import type { ServiceBusMessage } from '../messages/message.js';
+import { asSideCopy, type OutgoingMessage, type Provenance } from '../../../core/message.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Entity } from '../entities/entity.ts';
+import { sessionChannel } from '../../kit/session-groups.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
 
 /** Who stores a message, and when. */
 export interface Sending {

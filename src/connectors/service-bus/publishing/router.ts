@@ -1,14 +1,14 @@
-import { type Steps, runAtOnce } from '../../../base/slices.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { subscriptionsOf, type Entity } from '../entities/entity.js';
-import { deadLetteredFor } from '../messages/dead-letters.js';
-import type { ServiceBusMessage } from '../messages/message.js';
-import { readsSequenceNumber } from '../rules/rule.js';
-import { reportMisses, reportPublished } from '../tracing/topic-events.js';
-import { fanOut, type FanOut } from './fan-out.js';
-import { deadLetterTo, delayOf, outgoingTo, type Sending } from './outgoing.js';
-import { contentOf } from '../tracing/view.js';
+import { type Steps, runAtOnce } from '../../../base/slices.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { subscriptionsOf, type Entity } from '../entities/entity.ts';
+import { deadLetteredFor } from '../messages/dead-letters.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
+import { readsSequenceNumber } from '../rules/rule.ts';
+import { reportMisses, reportPublished } from '../tracing/topic-events.ts';
+import { fanOut, type FanOut } from './fan-out.ts';
+import { deadLetterTo, delayOf, outgoingTo, type Sending } from './outgoing.ts';
+import { contentOf } from '../tracing/view.ts';
 
 /** What the core must store for some messages. */
 export interface Routed {

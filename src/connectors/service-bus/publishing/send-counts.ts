@@ -1,5 +1,5 @@
-import type { Entity } from '../entities/entity.js';
-import { TOPIC } from '../resources/kinds.js';
+import type { Entity } from '../entities/entity.ts';
+import { TOPIC } from '../resources/kinds.ts';
 
 /** Topics whose sends are counted between two readings. Nothing reads them while the history is off. */
 const TOPICS_MAX = 10_000;

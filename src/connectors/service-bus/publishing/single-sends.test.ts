@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { Broker } from '../../../core/broker-api.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { Entity } from '../entities/entity.js';
-import { SingleSends } from './single-sends.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Entity } from '../entities/entity.ts';
+import { SingleSends } from './single-sends.ts';
 
 const [QUEUE, OTHER_QUEUE] = [{}, {}] as [Entity, Entity];
 

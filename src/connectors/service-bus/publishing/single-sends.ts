@@ -1,7 +1,7 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { OutgoingMessage } from '../../../core/message.js';
-import type { SendResult } from '../../../core/queue-types.js';
-import type { Entity } from '../entities/entity.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendResult } from '../../../core/queue-types.ts';
+import type { Entity } from '../entities/entity.ts';
 
 const BATCH = { messagesMax: 1_000, bytesMax: 1024 * 1024 } as const;
 

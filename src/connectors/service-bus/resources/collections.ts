@@ -1,14 +1,14 @@
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { KindDescription } from '../../kit/resources/resource-kinds.js';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { KindDescription } from '../../kit/resources/resource-kinds.ts';
 import type {
   ConnectorResources,
   Definition,
   Resource,
   ResourceCollection,
   ResourceLink,
-} from '../../kit/resources/resources.js';
+} from '../../kit/resources/resources.ts';
 import {
   BY_KIND,
   DEFAULT_SETTINGS,
@@ -21,14 +21,14 @@ import {
   type EntityKind,
   type EntityRecord,
   type EntitySettings,
-} from '../entities/entity.js';
-import { ENTITY_KIND, keyOfChannel, PREFIX } from '../entities/names.js';
-import type { Rule } from '../rules/rule.js';
-import { DEAD_LETTER_QUEUE, DESCRIPTIONS, KIND_OF, QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
-import { FORMAT } from './message-format.js';
-import { definitionOfRule, filterText } from './rule-definitions.js';
-import { decodeSections } from '../messages/body-decoder.js';
-import { readAddress } from '../entities/channel-addresses.js';
+} from '../entities/entity.ts';
+import { ENTITY_KIND, keyOfChannel, PREFIX } from '../entities/names.ts';
+import type { Rule } from '../rules/rule.ts';
+import { DEAD_LETTER_QUEUE, DESCRIPTIONS, KIND_OF, QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.ts';
+import { FORMAT } from './message-format.ts';
+import { definitionOfRule, filterText } from './rule-definitions.ts';
+import { decodeSections } from '../messages/body-decoder.ts';
+import { readAddress } from '../entities/channel-addresses.ts';
 
 /** Separates an entity's key from the rest of an id. It sorts before every character of a key, so ids have the order of their entities. */
 const PART = ',';

@@ -4,9 +4,9 @@ import {
   KEY_FIELD,
   type DefinitionField,
   type KindDescription,
-} from '../../kit/resources/resource-kinds.js';
-import { STATUSES } from '../entities/definitions.js';
-import type { EntityKind } from '../entities/entity.js';
+} from '../../kit/resources/resource-kinds.ts';
+import { STATUSES } from '../entities/definitions.ts';
+import type { EntityKind } from '../entities/entity.ts';
 
 export const QUEUE = 'servicebus-queue';
 export const TOPIC = 'servicebus-topic';

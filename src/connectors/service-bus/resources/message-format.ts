@@ -1,21 +1,21 @@
-import type { BrowsedMessage } from '../../../core/browse-types.js';
-import { PARKED } from '../../../core/commit-types.js';
-import { as } from '../../../transport/amqp10/types/value.js';
+import type { BrowsedMessage } from '../../../core/browse-types.ts';
+import { PARKED } from '../../../core/commit-types.ts';
+import { as } from '../../../transport/amqp10/types/value.ts';
 import {
   changesOf,
   formerName,
   type DeadLetterOrigin,
   type MessageFormat,
   type QueuePlace,
-} from '../../kit/resources/message-format.js';
-import { findEntity } from '../entities/entity.js';
-import { channelOf, keyOfChannel, PREFIX } from '../entities/names.js';
-import { sessionChannel } from '../../kit/session-groups.js';
-import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { ORIGIN_PROTOCOL } from '../messages/origin.js';
-import { attributesOf, propertiesOf } from '../tracing/view.js';
-import { propertyTypeOf, propertyValueOf } from './typed-properties.js';
+} from '../../kit/resources/message-format.ts';
+import { findEntity } from '../entities/entity.ts';
+import { channelOf, keyOfChannel, PREFIX } from '../entities/names.ts';
+import { sessionChannel } from '../../kit/session-groups.ts';
+import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../messages/dead-letters.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { ORIGIN_PROTOCOL } from '../messages/origin.ts';
+import { attributesOf, propertiesOf } from '../tracing/view.ts';
+import { propertyTypeOf, propertyValueOf } from './typed-properties.ts';
 
 /** A message that an operator sends again has no history. */
 export const FORGOTTEN_FACTS = {

@@ -1,34 +1,34 @@
-import { BrokerError } from '../../../core/errors.js';
+import { BrokerError } from '../../../core/errors.ts';
 import type * as v from 'valibot';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.js';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
   type ConnectorResources,
   type Definition,
   type ResourceOperations,
-} from '../../kit/resources/resources.js';
-import type { ServiceBusConfig } from '../config.js';
+} from '../../kit/resources/resources.ts';
+import type { ServiceBusConfig } from '../config.ts';
 import {
   queueDefinition,
   ruleDefinition,
   subscriptionDefinition,
   topicDefinition,
   type RuleDefinition,
-} from '../entities/definitions.js';
-import type { EntityChanges } from '../entities/entities.js';
-import { DEFAULT_SETTINGS, subscriptionPath, type EntityKind } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import type { Router } from '../publishing/router.js';
-import type { Rule } from '../rules/rule.js';
-import type { Shared } from '../shared.js';
-import { keyOfId, ruleId, storedResources } from './collections.js';
-import { QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.js';
-import { previewing, publishing } from './publish.js';
-import { ruleOf } from './rule-definitions.js';
-import { portableWriter, readPortable } from './portable.js';
-import { withRouteEndpoints } from '../../kit/resources/resource-subscription.js';
-import type { RouteEndpoint } from '../../kit/resources/route-endpoints.js';
+} from '../entities/definitions.ts';
+import type { EntityChanges } from '../entities/entities.ts';
+import { DEFAULT_SETTINGS, subscriptionPath, type EntityKind } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import type { Router } from '../publishing/router.ts';
+import type { Rule } from '../rules/rule.ts';
+import type { Shared } from '../shared.ts';
+import { keyOfId, ruleId, storedResources } from './collections.ts';
+import { QUEUE, RULE, SUBSCRIPTION, TOPIC } from './kinds.ts';
+import { previewing, publishing } from './publish.ts';
+import { ruleOf } from './rule-definitions.ts';
+import { portableWriter, readPortable } from './portable.ts';
+import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
+import type { RouteEndpoint } from '../../kit/resources/route-endpoints.ts';
 
 interface EntityDefinition extends Definition {
   readonly name: string;

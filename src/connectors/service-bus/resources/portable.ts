@@ -1,8 +1,8 @@
-import type { IdSource } from '../../../base/ids.js';
-import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS } from '../../../core/message.js';
-import type { Value } from '../../../transport/amqp10/types/value.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { NO_TAGS } from '../../../core/message.ts';
+import type { Value } from '../../../transport/amqp10/types/value.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import {
   attributeTags,
   encodeKey,
@@ -12,21 +12,21 @@ import {
   type Attribute,
   type PortableMessage,
   type PropertyName,
-} from '../../kit/portable/message.js';
-import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.js';
-import { changesOf } from '../../kit/resources/message-format.js';
-import type { AdminMessage } from '../../kit/resources/resources.js';
-import type { PortableReader } from '../../kit/resources/route-endpoints.js';
-import { requireEntity, subscriptionsOf } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import { mintId, ServiceBusMessage } from '../messages/message.js';
-import { ORIGIN_PROTOCOL } from '../messages/origin.js';
-import type { SystemProperties } from '../messages/system-properties.js';
-import { formatValue } from '../messages/text.js';
-import type { Shared } from '../shared.js';
-import { attributesOf } from '../tracing/view.js';
-import { FORGOTTEN_FACTS } from './message-format.js';
-import { propertyTypeOf, propertyValueOf } from './typed-properties.js';
+} from '../../kit/portable/message.ts';
+import { groupOfKey, type PortableWriter, type WriterRequest } from '../../kit/portable/writer.ts';
+import { changesOf } from '../../kit/resources/message-format.ts';
+import type { AdminMessage } from '../../kit/resources/resources.ts';
+import type { PortableReader } from '../../kit/resources/route-endpoints.ts';
+import { requireEntity, subscriptionsOf } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import { mintId, ServiceBusMessage } from '../messages/message.ts';
+import { ORIGIN_PROTOCOL } from '../messages/origin.ts';
+import type { SystemProperties } from '../messages/system-properties.ts';
+import { formatValue } from '../messages/text.ts';
+import type { Shared } from '../shared.ts';
+import { attributesOf } from '../tracing/view.ts';
+import { FORGOTTEN_FACTS } from './message-format.ts';
+import { propertyTypeOf, propertyValueOf } from './typed-properties.ts';
 
 const ID_CHARS_MAX = 128;
 const TYPES = { integer: 'long', number: 'double', boolean: 'boolean', binary: 'binary' } as const;

@@ -1,15 +1,15 @@
-import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS, type Origin } from '../../../core/message.js';
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { publishEach, type AdminMessage, type ResourceCollection } from '../../kit/resources/resources.js';
-import { millisecondsOf, requireEntity } from '../entities/entity.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { ORIGIN_PROTOCOL } from '../messages/origin.js';
-import type { SystemProperties } from '../messages/system-properties.js';
-import { TEXT_PROPERTIES } from '../presentation.js';
-import type { Router } from '../publishing/router.js';
-import type { Shared } from '../shared.js';
-import { brokerErrorOf, fromPortable } from './portable.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { NO_TAGS, type Origin } from '../../../core/message.ts';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { publishEach, type AdminMessage, type ResourceCollection } from '../../kit/resources/resources.ts';
+import { millisecondsOf, requireEntity } from '../entities/entity.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { ORIGIN_PROTOCOL } from '../messages/origin.ts';
+import type { SystemProperties } from '../messages/system-properties.ts';
+import { TEXT_PROPERTIES } from '../presentation.ts';
+import type { Router } from '../publishing/router.ts';
+import type { Shared } from '../shared.ts';
+import { brokerErrorOf, fromPortable } from './portable.ts';
 
 type Publishing = Pick<ResourceCollection, 'publish' | 'preview' | 'takesDelay'>;
 

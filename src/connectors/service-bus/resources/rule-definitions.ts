@@ -1,6 +1,6 @@
-import type { RuleDefinition } from '../entities/definitions.js';
-import { ServiceBusError } from '../errors.js';
-import type { Rule, RuleFilter, RuleValue } from '../rules/rule.js';
+import type { RuleDefinition } from '../entities/definitions.ts';
+import { ServiceBusError } from '../errors.ts';
+import type { Rule, RuleFilter, RuleValue } from '../rules/rule.ts';
 
 type PlainValue = string | number | boolean;
 

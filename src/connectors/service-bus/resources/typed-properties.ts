@@ -1,7 +1,7 @@
-import { BrokerError } from '../../../core/errors.js';
-import { decimalText, parseDecimal } from '../../../transport/amqp10/types/decimal.js';
-import { of, type Value } from '../../../transport/amqp10/types/value.js';
-import { PROPERTY_TYPES } from '../presentation.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { decimalText, parseDecimal } from '../../../transport/amqp10/types/decimal.ts';
+import { of, type Value } from '../../../transport/amqp10/types/value.ts';
+import { PROPERTY_TYPES } from '../presentation.ts';
 
 type PropertyType = (typeof PROPERTY_TYPES)[number];
 

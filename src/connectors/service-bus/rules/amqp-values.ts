@@ -1,8 +1,8 @@
 /** Converts between the AMQP values of message properties and the .NET values that rules work with. */
-import { formatDecimal, parseDecimal } from '../../../transport/amqp10/types/decimal.js';
-import { as, NULL, of, type Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
-import type { Value } from './sql/values.js';
-import { msOfTicks, TICKS_PER_MS, TIME_MIN } from './ticks.js';
+import { formatDecimal, parseDecimal } from '../../../transport/amqp10/types/decimal.ts';
+import { as, NULL, of, type Value as AmqpValue } from '../../../transport/amqp10/types/value.ts';
+import type { Value } from './sql/values.ts';
+import { msOfTicks, TICKS_PER_MS, TIME_MIN } from './ticks.ts';
 
 const TIME_SPAN = 'com.microsoft:timespan';
 const DATE_TIME_OFFSET = 'com.microsoft:datetime-offset';

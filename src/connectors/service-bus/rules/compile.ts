@@ -1,12 +1,12 @@
 /** Checks rules and turns them into the form that is evaluated. */
-import { invalidArgument } from '../../../core/errors.js';
-import type { CorrelationField, CorrelationFilter, Rule, RuleValues, SqlText } from './rule.js';
-import { CORRELATION_FIELDS } from './rule.js';
-import { SqlParser } from './sql/parser.js';
-import type { Predicate, Statement } from './sql/syntax.js';
-import type { Present } from './sql/values.js';
-import { fits, parseGuid } from './sql/values.js';
-import { parseIsoDuration, parseTime } from './ticks.js';
+import { invalidArgument } from '../../../core/errors.ts';
+import type { CorrelationField, CorrelationFilter, Rule, RuleValues, SqlText } from './rule.ts';
+import { CORRELATION_FIELDS } from './rule.ts';
+import { SqlParser } from './sql/parser.ts';
+import type { Predicate, Statement } from './sql/syntax.ts';
+import type { Present } from './sql/values.ts';
+import { fits, parseGuid } from './sql/values.ts';
+import { parseIsoDuration, parseTime } from './ticks.ts';
 
 export const EXPRESSION_CHARS_MAX = 1024;
 /** The names and values of a filter's or an action's parameters, or of a correlation filter, together. */

@@ -1,15 +1,15 @@
 /** Decides which copies of a message a subscription gets. */
-import type { IdSource } from '../../../base/ids.js';
-import { StepLimitError } from '../../../base/step-budget.js';
-import type { CompiledRule, Correlation } from './compile.js';
-import { compileRule } from './compile.js';
-import type { MessageChanges, RuleMessage } from './message.js';
-import { ActionScope, MESSAGE_STEPS_MAX, MessageScope, RULE_STEPS_MAX } from './message.js';
-import type { Rule } from './rule.js';
-import { truthOf } from './sql/evaluate.js';
-import { describeProperty, explainMiss, showValue } from './sql/explain.js';
-import { isSame } from './sql/operators.js';
-import { EvaluationError } from './sql/values.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { StepLimitError } from '../../../base/step-budget.ts';
+import type { CompiledRule, Correlation } from './compile.ts';
+import { compileRule } from './compile.ts';
+import type { MessageChanges, RuleMessage } from './message.ts';
+import { ActionScope, MESSAGE_STEPS_MAX, MessageScope, RULE_STEPS_MAX } from './message.ts';
+import type { Rule } from './rule.ts';
+import { truthOf } from './sql/evaluate.ts';
+import { describeProperty, explainMiss, showValue } from './sql/explain.ts';
+import { isSame } from './sql/operators.ts';
+import { EvaluationError } from './sql/values.ts';
 
 export interface RuleCopy {
   /** The rule with the action, or the first matching rule without one. */

@@ -1,13 +1,13 @@
 /** What rules see of a message, and how an action changes a copy of it. */
-import type { IdSource } from '../../../base/ids.js';
-import { StepBudget } from '../../../base/step-budget.js';
-import type { Fields, Value as AmqpValue } from '../../../transport/amqp10/types/value.js';
-import { fromAmqp, toAmqp } from './amqp-values.js';
-import { convertLike } from './sql/convert.js';
-import { valueOf, type Scope } from './sql/evaluate.js';
-import type { Statement } from './sql/syntax.js';
-import { EvaluationError, toText, type Value } from './sql/values.js';
-import { SYSTEM_PROPERTIES, type SettableFields, type SystemFields } from './system-properties.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { StepBudget } from '../../../base/step-budget.ts';
+import type { Fields, Value as AmqpValue } from '../../../transport/amqp10/types/value.ts';
+import { fromAmqp, toAmqp } from './amqp-values.ts';
+import { convertLike } from './sql/convert.ts';
+import { valueOf, type Scope } from './sql/evaluate.ts';
+import type { Statement } from './sql/syntax.ts';
+import { EvaluationError, toText, type Value } from './sql/values.ts';
+import { SYSTEM_PROPERTIES, type SettableFields, type SystemFields } from './system-properties.ts';
 
 /** The steps of one rule, and of all rules of a topic, for one message. A step is one character that `LIKE`, `+` or `SET` handles. */
 export const RULE_STEPS_MAX = 1_000_000;

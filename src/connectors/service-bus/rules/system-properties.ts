@@ -1,8 +1,8 @@
 /** The properties of the scope `sys`. */
-import type { CorrelationField } from './rule.js';
-import { convertLike } from './sql/convert.js';
-import { EvaluationError, toText, type Present, type Temporal, type Value } from './sql/values.js';
-import { msOfTicks, ticksOfMs, TIME_MAX, TIME_MIN } from './ticks.js';
+import type { CorrelationField } from './rule.ts';
+import { convertLike } from './sql/convert.ts';
+import { EvaluationError, toText, type Present, type Temporal, type Value } from './sql/values.ts';
+import { msOfTicks, ticksOfMs, TIME_MAX, TIME_MIN } from './ticks.ts';
 
 type TextField = CorrelationField | 'partitionKey';
 

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream';
-import type { LogFields } from '../../../base/log.js';
-import { dropsConnection } from '../../../core/ports/faults.js';
-import { serveConnection } from '../../../transport/amqp10/connection.js';
+import type { LogFields } from '../../../base/log.ts';
+import { dropsConnection } from '../../../core/ports/faults.ts';
+import { serveConnection } from '../../../transport/amqp10/connection.ts';
 import type {
   Connection,
   Dialect,
@@ -9,25 +9,25 @@ import type {
   OpenAnswer,
   OpenRequest,
   Sasl,
-} from '../../../transport/amqp10/dialect.js';
-import { DEFAULT_LIMITS, type Limits } from '../../../transport/amqp10/limits.js';
-import { RequestNodes, type NodeReply, type NodeRequest } from '../../../transport/amqp10/request-nodes.js';
-import { readPlain } from '../../../transport/amqp10/sasl.js';
-import { userAgentOf } from '../../../transport/amqp10/sharing/greeting.js';
-import { AmqpError } from '../../../transport/amqp10/types/errors.js';
-import { as } from '../../../transport/amqp10/types/value.js';
-import type { Session, SessionContext } from '../../kit/hosting/protocol.js';
-import { Grants } from '../access/grants.js';
-import { attachReceiver, addressOf, requireNamedNode } from '../links/attach-receiver.js';
-import { attachAnonymousSender, attachSender } from '../links/sender.js';
-import type { SessionLock } from '../links/session-lock.js';
-import { attachManagement } from '../management/node.js';
-import { isJmsClient } from '../presentation.js';
-import type { Shared } from '../shared.js';
-import { Transactions } from '../transactions/transactions.js';
-import { answerCbs } from './cbs.js';
-import type { Peer } from './peer.js';
-import { clientErrorOf, isKind } from './refusals.js';
+} from '../../../transport/amqp10/dialect.ts';
+import { DEFAULT_LIMITS, type Limits } from '../../../transport/amqp10/limits.ts';
+import { RequestNodes, type NodeReply, type NodeRequest } from '../../../transport/amqp10/request-nodes.ts';
+import { readPlain } from '../../../transport/amqp10/sasl.ts';
+import { userAgentOf } from '../../../transport/amqp10/sharing/greeting.ts';
+import { AmqpError } from '../../../transport/amqp10/types/errors.ts';
+import { as } from '../../../transport/amqp10/types/value.ts';
+import type { Session, SessionContext } from '../../kit/hosting/protocol.ts';
+import { Grants } from '../access/grants.ts';
+import { attachReceiver, addressOf, requireNamedNode } from '../links/attach-receiver.ts';
+import { attachAnonymousSender, attachSender } from '../links/sender.ts';
+import type { SessionLock } from '../links/session-lock.ts';
+import { attachManagement } from '../management/node.ts';
+import { isJmsClient } from '../presentation.ts';
+import type { Shared } from '../shared.ts';
+import { Transactions } from '../transactions/transactions.ts';
+import { answerCbs } from './cbs.ts';
+import type { Peer } from './peer.ts';
+import { clientErrorOf, isKind } from './refusals.ts';
 
 /** Each is the `product` in its `open`. */
 const JAVASCRIPT_SDK = 'MSJSClient';

@@ -1,14 +1,14 @@
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import type { NodeReply, NodeRequest } from '../../../transport/amqp10/request-nodes.js';
-import { as, NULL, of } from '../../../transport/amqp10/types/value.js';
-import { findEntity } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import { parseAddress } from '../links/address.js';
-import { Endpoint } from '../links/endpoint.js';
-import { reportRefused } from '../links/sender.js';
-import type { Peer } from './peer.js';
-import { isKind } from './refusals.js';
-import { LINK_RIGHTS } from '../access/rights.js';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { NodeReply, NodeRequest } from '../../../transport/amqp10/request-nodes.ts';
+import { as, NULL, of } from '../../../transport/amqp10/types/value.ts';
+import { findEntity } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import { parseAddress } from '../links/address.ts';
+import { Endpoint } from '../links/endpoint.ts';
+import { reportRefused } from '../links/sender.ts';
+import type { Peer } from './peer.ts';
+import { isKind } from './refusals.ts';
+import { LINK_RIGHTS } from '../access/rights.ts';
 
 /**
  * As in Azure, a missing entity is reported here already, which is the only place where the Go SDK recognizes it. A client that may not

@@ -1,10 +1,10 @@
-import type { LogFields } from '../../../base/log.js';
-import type { ErrorInfo } from '../../../transport/amqp10/types/errors.js';
-import type { SessionContext } from '../../kit/hosting/protocol.js';
-import type { Grants } from '../access/grants.js';
-import type { SessionLock } from '../links/session-lock.js';
-import type { Shared } from '../shared.js';
-import type { Transactions } from '../transactions/transactions.js';
+import type { LogFields } from '../../../base/log.ts';
+import type { ErrorInfo } from '../../../transport/amqp10/types/errors.ts';
+import type { SessionContext } from '../../kit/hosting/protocol.ts';
+import type { Grants } from '../access/grants.ts';
+import type { SessionLock } from '../links/session-lock.ts';
+import type { Shared } from '../shared.ts';
+import type { Transactions } from '../transactions/transactions.ts';
 
 /** What the links of one AMQP connection have in common. */
 export interface Peer {

@@ -1,7 +1,7 @@
-import { AccessDenied } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import { AmqpError } from '../../../transport/amqp10/types/errors.js';
-import { entityNotFound, ServiceBusError, serviceBusErrorOf } from '../errors.js';
+import { AccessDenied } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { AmqpError } from '../../../transport/amqp10/types/errors.ts';
+import { entityNotFound, ServiceBusError, serviceBusErrorOf } from '../errors.ts';
 
 /** Like `serviceBusErrorOf`, but in words for the client, where the core's are about channels or meant for the log. */
 export function clientErrorOf(caught: unknown, path = ''): ServiceBusError {

@@ -1,6 +1,6 @@
 /** What Azure refuses of an entity. Only what a request changes is checked, so that stored entities stay usable. */
-import type { RegistryView } from '../../../core/registry/types.js';
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
 import {
   BY_KIND,
   findEntity,
@@ -9,11 +9,11 @@ import {
   type Entity,
   type EntityRecord,
   type EntitySettings,
-} from '../entities/entity.js';
-import { compileRule } from '../rules/compile.js';
-import { DEFAULT_RULE_NAME, type Rule } from '../rules/rule.js';
-import { refusal } from './refusal.js';
-import { SERVICE_BUS_POINTS as POINTS } from './strict-points.js';
+} from '../entities/entity.ts';
+import { compileRule } from '../rules/compile.ts';
+import { DEFAULT_RULE_NAME, type Rule } from '../rules/rule.ts';
+import { refusal } from './refusal.ts';
+import { SERVICE_BUS_POINTS as POINTS } from './strict-points.ts';
 
 const SIZES_MEGABYTES = [1, 2, 3, 4, 5, 10, 20, 40, 80].map((gigabytes) => gigabytes * 1024);
 const PARTITIONED_ENTITIES_MAX = 100;

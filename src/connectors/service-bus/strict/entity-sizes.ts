@@ -1,8 +1,8 @@
-import type { ServerContext } from '../../kit/hosting/protocol.js';
-import { subscriptionsOf, totalMegabytesOf, type Entity } from '../entities/entity.js';
-import type { ServiceBusMessage } from '../messages/message.js';
-import { refusal } from './refusal.js';
-import { SERVICE_BUS_POINTS } from './strict-points.js';
+import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import { subscriptionsOf, totalMegabytesOf, type Entity } from '../entities/entity.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
+import { refusal } from './refusal.ts';
+import { SERVICE_BUS_POINTS } from './strict-points.ts';
 
 /** An entity is measured again once this share of its maximum size has been sent to it, because that visits all its subscriptions. */
 const UNMEASURED_SHARE = 1 / 1024;

@@ -1,11 +1,11 @@
 /** What Azure refuses of the messages that a client sends. */
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { encodeValue } from '../../../transport/amqp10/types/encoder.js';
-import type { Entity } from '../entities/entity.js';
-import type { ServiceBusMessage } from '../messages/message.js';
-import type { Prepared } from '../publishing/publisher.js';
-import { refusal } from './refusal.js';
-import { SERVICE_BUS_POINTS as POINTS } from './strict-points.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { encodeValue } from '../../../transport/amqp10/types/encoder.ts';
+import type { Entity } from '../entities/entity.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
+import type { Prepared } from '../publishing/publisher.ts';
+import { refusal } from './refusal.ts';
+import { SERVICE_BUS_POINTS as POINTS } from './strict-points.ts';
 
 /** The size of a batch, also where single messages may be larger. */
 export const BATCH_BYTES_MAX = 1024 * 1024;

@@ -1,7 +1,7 @@
 /** Where Azure gives a receiver less than Polymq does. */
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import { refusal } from './refusal.js';
-import { SERVICE_BUS_POINTS as POINTS } from './strict-points.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import { refusal } from './refusal.ts';
+import { SERVICE_BUS_POINTS as POINTS } from './strict-points.ts';
 
 const PEEKED_MAX = 250;
 const BATCH_DELETION_MAX = 500;

@@ -1,4 +1,4 @@
-import { ServiceBusError, type Condition } from '../errors.js';
+import { ServiceBusError, type Condition } from '../errors.ts';
 
 /** Makes the error that strict mode throws. */
 export function refusal(condition: Condition): (problem: string) => Error {

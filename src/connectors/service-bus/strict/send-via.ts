@@ -1,7 +1,7 @@
 /** Azure accepts a message that is sent via a queue to a disabled entity, and dead-letters it on the way. */
-import type { StrictMode } from '../../../core/strict/strict-mode.js';
-import type { Entity } from '../entities/entity.js';
-import { SERVICE_BUS_POINTS } from './strict-points.js';
+import type { StrictMode } from '../../../core/strict/strict-mode.ts';
+import type { Entity } from '../entities/entity.ts';
+import { SERVICE_BUS_POINTS } from './strict-points.ts';
 
 const POINT = SERVICE_BUS_POINTS['servicebus-send-via-disabled'];
 

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../core/strict/points.js';
+import { strictPoints } from '../../../core/strict/points.ts';
 
 const DOCS = 'https://learn.microsoft.com/azure/service-bus-messaging';
 const QUOTAS = `[Quotas](${DOCS}/service-bus-quotas)`;

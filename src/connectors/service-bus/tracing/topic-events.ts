@@ -1,9 +1,9 @@
-import { newEvent, type MessageEvent, type MessageEvents } from '../../../core/ports/observer.js';
-import type { Entity } from '../entities/entity.js';
-import type { ServiceBusMessage } from '../messages/message.js';
-import type { Miss } from '../publishing/fan-out.js';
-import type { Sending } from '../publishing/outgoing.js';
-import { contentOf } from './view.js';
+import { newEvent, type MessageEvent, type MessageEvents } from '../../../core/ports/observer.ts';
+import type { Entity } from '../entities/entity.ts';
+import type { ServiceBusMessage } from '../messages/message.ts';
+import type { Miss } from '../publishing/fan-out.ts';
+import type { Sending } from '../publishing/outgoing.ts';
+import { contentOf } from './view.ts';
 
 /** The subscriptions that get an event of their own when they do not take a message. One more event counts the rest. */
 const MISSES_REPORTED_MAX = 100;

@@ -1,17 +1,17 @@
-import type { Tags } from '../../../core/message.js';
+import type { Tags } from '../../../core/message.ts';
 import {
   PLAIN_VIEW,
   type MessageContent,
   type PropertyTexts,
   type ProtocolView,
   type ContentDetails,
-} from '../../../core/ports/observer.js';
-import type { RegistryView } from '../../../core/registry/types.js';
-import { findEntity } from '../entities/entity.js';
-import { keyOfChannel, PREFIX } from '../entities/names.js';
-import { SESSION_SEPARATOR, sessionIdOf } from '../../kit/session-groups.js';
-import { ServiceBusMessage } from '../messages/message.js';
-import { formatValue } from '../messages/text.js';
+} from '../../../core/ports/observer.ts';
+import type { RegistryView } from '../../../core/registry/types.ts';
+import { findEntity } from '../entities/entity.ts';
+import { keyOfChannel, PREFIX } from '../entities/names.ts';
+import { SESSION_SEPARATOR, sessionIdOf } from '../../kit/session-groups.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
+import { formatValue } from '../messages/text.ts';
 
 const DETAILS: ContentDetails = {
   propertyAliases: {

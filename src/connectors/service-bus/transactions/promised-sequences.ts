@@ -1,8 +1,8 @@
-import type { IdSource } from '../../../base/ids.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { MessageRange } from '../../../core/browse-types.js';
-import type { Entity } from '../entities/entity.js';
-import { ServiceBusMessage } from '../messages/message.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { MessageRange } from '../../../core/browse-types.ts';
+import type { Entity } from '../entities/entity.ts';
+import { ServiceBusMessage } from '../messages/message.ts';
 
 /** No queue reaches this sequence number. */
 const FIRST = 2 ** 52;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../base/deferred.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import type { Commit } from '../../../core/commit-types.js';
-import type { Endpoint } from '../links/endpoint.js';
-import type { Shared } from '../shared.js';
-import { Transaction, type Work } from './transaction.js';
+import { deferred } from '../../../base/deferred.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import type { Commit } from '../../../core/commit-types.ts';
+import type { Endpoint } from '../links/endpoint.ts';
+import type { Shared } from '../shared.ts';
+import { Transaction, type Work } from './transaction.ts';
 
 const cancellation = (sequence: number): Work => ({
   cancellations: [{ channel: 'servicebus.q' as ChannelName, sequence }],

@@ -1,12 +1,12 @@
-import type { Commit } from '../../../core/commit-types.js';
-import type { ProtocolClient } from '../../kit/access/clients.js';
-import { ownerOf } from '../access/scopes.js';
-import { ServiceBusError } from '../errors.js';
-import type { Endpoint } from '../links/endpoint.js';
-import { countSettled, underLock } from '../links/settlement.js';
-import type { Prepared } from '../publishing/publisher.js';
-import { isKind, notAllowed } from '../session/refusals.js';
-import type { Shared } from '../shared.js';
+import type { Commit } from '../../../core/commit-types.ts';
+import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { ownerOf } from '../access/scopes.ts';
+import { ServiceBusError } from '../errors.ts';
+import type { Endpoint } from '../links/endpoint.ts';
+import { countSettled, underLock } from '../links/settlement.ts';
+import type { Prepared } from '../publishing/publisher.ts';
+import { isKind, notAllowed } from '../session/refusals.ts';
+import type { Shared } from '../shared.ts';
 
 /** The messages that a transaction may send, and separately the other changes that it may make. */
 const MESSAGES_MAX = 100;

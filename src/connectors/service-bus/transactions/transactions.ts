@@ -1,16 +1,16 @@
-import { realTime, type Timer } from '../../../base/clock.js';
-import { holderOf } from '../../../base/memory/holder.js';
-import { ACCEPTED, type Outcome } from '../../../transport/amqp10/delivery-state.js';
-import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../../transport/amqp10/dialect.js';
-import { readCoordinatorRequest } from '../../../transport/amqp10/transactions.js';
-import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.js';
-import { ownerOf } from '../access/scopes.js';
-import type { Entity } from '../entities/entity.js';
-import { ServiceBusError } from '../errors.js';
-import type { Peer } from '../session/peer.js';
-import { checkTransactionStrictly } from '../strict/message-rules.js';
-import { checkCrossEntityReceiver } from '../strict/receiver-rules.js';
-import { Transaction } from './transaction.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import { holderOf } from '../../../base/memory/holder.ts';
+import { ACCEPTED, type Outcome } from '../../../transport/amqp10/delivery-state.ts';
+import type { IncomingDelivery, IncomingLink, Link, LinkSession } from '../../../transport/amqp10/dialect.ts';
+import { readCoordinatorRequest } from '../../../transport/amqp10/transactions.ts';
+import { AmqpError, CONDITIONS } from '../../../transport/amqp10/types/errors.ts';
+import { ownerOf } from '../access/scopes.ts';
+import type { Entity } from '../entities/entity.ts';
+import { ServiceBusError } from '../errors.ts';
+import type { Peer } from '../session/peer.ts';
+import { checkTransactionStrictly } from '../strict/message-rules.ts';
+import { checkCrossEntityReceiver } from '../strict/receiver-rules.ts';
+import { Transaction } from './transaction.ts';
 
 /** The limits of one connection. A transaction's time is real time, which the test clock does not move. */
 const LIMITS = { timeoutMs: 120_000, transactionsMax: 1_000, bytesMax: 128 * 1024 * 1024 } as const;

@@ -1,11 +1,11 @@
-import { NO_PRODUCER, type BatchOutcome, type NewBatch } from '../../batch-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { RecordType } from '../../records/records.js';
-import type { AppendHost } from '../appends.js';
-import type { BatchLog } from '../event-log.js';
-import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.js';
-import type { RecentBatch } from './producers.js';
+import { NO_PRODUCER, type BatchOutcome, type NewBatch } from '../../batch-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { RecordType } from '../../records/records.ts';
+import type { AppendHost } from '../appends.ts';
+import type { BatchLog } from '../event-log.ts';
+import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.ts';
+import type { RecentBatch } from './producers.ts';
 
 /** The part of a logAppend record that precedes its message. */
 const APPEND_RECORD_BYTES = 25;

@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.js';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { Journal } from '../../ports/journal.js';
+import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { Journal } from '../../ports/journal.ts';
 
 const OTHER_LOG = 'other' as ChannelName;
 const KIB = 1024;

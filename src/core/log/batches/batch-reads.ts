@@ -5,14 +5,14 @@ import type {
   BatchSpan,
   BatchTimeRequest,
   StoredBatch,
-} from '../../batch-types.js';
-import { BrokerError } from '../../errors.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import { readOrDamage } from '../../queue/state/damaged-bodies.js';
-import type { BatchLog } from '../event-log.js';
-import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.js';
-import type { LogSource } from '../event-reads.js';
-import { isOutdated, type IndexPages, type IndexPart } from '../pages/index-pages.js';
+} from '../../batch-types.ts';
+import { BrokerError } from '../../errors.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import { readOrDamage } from '../../queue/state/damaged-bodies.ts';
+import type { BatchLog } from '../event-log.ts';
+import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.ts';
+import type { LogSource } from '../event-reads.ts';
+import { isOutdated, type IndexPages, type IndexPart } from '../pages/index-pages.ts';
 
 /** Most batches in one page, which keeps a read of tiny batches short. */
 const PAGE_BATCHES_MAX = 5_000;

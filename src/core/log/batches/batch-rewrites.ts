@@ -1,13 +1,13 @@
-import type { BatchRewriteRequest, StoredBatch } from '../../batch-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { RecordType, type BatchEdit } from '../../records/records.js';
-import type { BatchLog } from '../event-log.js';
-import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.js';
-import { ByteWriter } from '../../../base/bytes.js';
-import type { IndexPages } from '../pages/index-pages.js';
-import type { PageDraft, PageWriter } from '../pages/page-writer.js';
-import type { StoredPage } from '../pages/stored-page.js';
+import type { BatchRewriteRequest, StoredBatch } from '../../batch-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { RecordType, type BatchEdit } from '../../records/records.ts';
+import type { BatchLog } from '../event-log.ts';
+import { BATCH_HEADER_BYTES, writeBatch } from '../../records/batch-codec.ts';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { IndexPages } from '../pages/index-pages.ts';
+import type { PageDraft, PageWriter } from '../pages/page-writer.ts';
+import type { StoredPage } from '../pages/stored-page.ts';
 
 /** The index closes its gaps once more than this share of its events are removed ones. */
 const REMOVED_SHARE_MAX = 0.25;

@@ -1,4 +1,4 @@
-import { realTime } from '../../../base/clock.js';
+import { realTime } from '../../../base/clock.ts';
 import type {
   BatchDescribeRequest,
   BatchLogDescription,
@@ -14,31 +14,31 @@ import type {
   LeasedBatches,
   LogOffsets,
   NewBatch,
-} from '../../batch-types.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { notLeader } from '../../ports/leadership.js';
-import type { Admission } from '../../queue/enqueue/admission.js';
-import { sizeOf } from '../../queue/enqueue/batch-size.js';
-import { amended, FORMS } from '../../queue/enqueue/forms.js';
-import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
-import { countLogDrops } from '../log-drops.js';
-import { appendBatch, isRepeat } from './batch-appends.js';
-import { findTime, measure, readPage } from './batch-reads.js';
-import { BatchRewrites } from './batch-rewrites.js';
-import { requireIndexRoom } from './message-admission.js';
-import { isMarker } from './producers.js';
-import type { IndexPages } from '../pages/index-pages.js';
-import type { PageWriter } from '../pages/page-writer.js';
+} from '../../batch-types.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { notLeader } from '../../ports/leadership.ts';
+import type { Admission } from '../../queue/enqueue/admission.ts';
+import { sizeOf } from '../../queue/enqueue/batch-size.ts';
+import { amended, FORMS } from '../../queue/enqueue/forms.ts';
+import { isBatchLog, type BatchLog, type EventLog } from '../event-log.ts';
+import { countLogDrops } from '../log-drops.ts';
+import { appendBatch, isRepeat } from './batch-appends.ts';
+import { findTime, measure, readPage } from './batch-reads.ts';
+import { BatchRewrites } from './batch-rewrites.ts';
+import { requireIndexRoom } from './message-admission.ts';
+import { isMarker } from './producers.ts';
+import type { IndexPages } from '../pages/index-pages.ts';
+import type { PageWriter } from '../pages/page-writer.ts';
 import type {
   WindowDescription,
   WindowLeaseRequest,
   WindowRefusal,
   WindowSetRequest,
   WindowSettleRequest,
-} from '../../window-types.js';
-import type { WindowService } from '../windows/window-service.js';
+} from '../../window-types.ts';
+import type { WindowService } from '../windows/window-service.ts';
 
 /** What batch logs need from the log service. */
 interface BatchHost {

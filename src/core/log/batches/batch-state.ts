@@ -1,13 +1,13 @@
-import { hasEntries } from '../../../base/has-entries.js';
+import { hasEntries } from '../../../base/has-entries.ts';
 import {
   NO_PRODUCER,
   type AbortedTransaction,
   type BatchHeader,
   type LogOffsets,
-} from '../../batch-types.js';
-import type { EventIndex } from '../event-index.js';
-import { isMarker, Producers, type ProducerState } from './producers.js';
-import { Window, type WindowChange } from '../windows/window.js';
+} from '../../batch-types.ts';
+import type { EventIndex } from '../event-index.ts';
+import { isMarker, Producers, type ProducerState } from './producers.ts';
+import { Window, type WindowChange } from '../windows/window.ts';
 
 interface Aborted extends AbortedTransaction {
   /** No transaction that ends later starts before this offset, so a search can stop here. */

@@ -1,5 +1,5 @@
-import type { BatchLogs } from '../../batch-types.js';
-import type { ChannelName } from '../../channel-name.js';
+import type { BatchLogs } from '../../batch-types.ts';
+import type { ChannelName } from '../../channel-name.ts';
 
 /**
  * How many bytes are read after the beginning of an open transaction. All offsets beyond them are counted as confirmed

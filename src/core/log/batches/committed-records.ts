@@ -1,13 +1,13 @@
-import { ByteWriter } from '../../../base/bytes.js';
-import type { AbortedTransaction, StoredBatch } from '../../batch-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { LogEvent } from '../../log-types.js';
-import type { UnpackedRecord } from '../../message.js';
-import { encodeMessage, MessageView } from '../../message-codec.js';
-import type { BatchLog } from '../event-log.js';
-import { readPage } from './batch-reads.js';
-import type { LogSource } from '../event-reads.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { AbortedTransaction, StoredBatch } from '../../batch-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { LogEvent } from '../../log-types.ts';
+import type { UnpackedRecord } from '../../message.ts';
+import { encodeMessage, MessageView } from '../../message-codec.ts';
+import type { BatchLog } from '../event-log.ts';
+import { readPage } from './batch-reads.ts';
+import type { LogSource } from '../event-reads.ts';
 
 /** How much is read at a time, since a reader may want only a few records. */
 const PAGE_BYTES = 256 * 1024;

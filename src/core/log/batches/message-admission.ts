@@ -1,13 +1,13 @@
-import { ByteWriter } from '../../../base/bytes.js';
-import { storedShareBytes } from '../../../base/memory/stored-share.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import { encodeMessage } from '../../message-codec.js';
-import { LOW_MEMORY } from '../../queue/enqueue/send-targets.js';
-import { EVENT_MEMORY_BYTES } from '../event-index.js';
-import type { EventLog } from '../event-log.js';
-import { messageAsBatch } from '../../records/batch-codec.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import { storedShareBytes } from '../../../base/memory/stored-share.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { encodeMessage } from '../../message-codec.ts';
+import { LOW_MEMORY } from '../../queue/enqueue/send-targets.ts';
+import { EVENT_MEMORY_BYTES } from '../event-index.ts';
+import type { EventLog } from '../event-log.ts';
+import { messageAsBatch } from '../../records/batch-codec.ts';
 
 /**
  * Refuses an append if memory is short and an open transaction keeps too much of this log's index in memory. The index

@@ -1,4 +1,4 @@
-import type { BatchHeader, BatchRefusal, ProducerDescription } from '../../batch-types.js';
+import type { BatchHeader, BatchRefusal, ProducerDescription } from '../../batch-types.ts';
 
 /** A producer may have this many batches in flight, so any of its last five may be sent again. */
 const RECENT_BATCHES = 5;

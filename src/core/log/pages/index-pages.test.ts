@@ -1,13 +1,13 @@
 import { describe, expect, it, vi } from 'vitest';
-import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.js';
-import { drain, SimulatedStore } from '../../../../test/support/simulated/store.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreLimits } from '../../core-context.js';
-import { featuresInUse, INDEX_PAGES } from '../../ports/store-features.js';
-import { exportState, importState } from '../../recovery/portable.js';
-import { IndexPages } from './index-pages.js';
+import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.ts';
+import { drain, SimulatedStore } from '../../../../test/support/simulated/store.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreLimits } from '../../core-context.ts';
+import { featuresInUse, INDEX_PAGES } from '../../ports/store-features.ts';
+import { exportState, importState } from '../../recovery/portable.ts';
+import { IndexPages } from './index-pages.ts';
 
 const LOG = 'log' as ChannelName;
 const QUEUE = 'queue' as ChannelName;

@@ -1,16 +1,16 @@
-import { nextTurn } from '../../../base/turn.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { DamagedBytes, type Position } from '../../ports/journal.js';
-import { readOrDamage } from '../../queue/state/damaged-bodies.js';
-import type { PageRecord } from '../../records/page-records.js';
-import { reportDamagedEvent, reportDamagedPage, setAsideEvent } from '../damaged-events.js';
-import { EVENT_MEMORY_BYTES, type EventIndex } from '../event-index.js';
-import type { EventLog } from '../event-log.js';
-import { PageCache } from './page-cache.js';
-import { decodePage, type PageContent } from './page-codec.js';
-import { StoredPage } from './stored-page.js';
-import { Slice } from '../../../base/slices.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { DamagedBytes, type Position } from '../../ports/journal.ts';
+import { readOrDamage } from '../../queue/state/damaged-bodies.ts';
+import type { PageRecord } from '../../records/page-records.ts';
+import { reportDamagedEvent, reportDamagedPage, setAsideEvent } from '../damaged-events.ts';
+import { EVENT_MEMORY_BYTES, type EventIndex } from '../event-index.ts';
+import type { EventLog } from '../event-log.ts';
+import { PageCache } from './page-cache.ts';
+import { decodePage, type PageContent } from './page-codec.ts';
+import { StoredPage } from './stored-page.ts';
+import { Slice } from '../../../base/slices.ts';
 
 /** A run of a log's durable events: a loaded page, or the tail of the index, which is always in memory. */
 export interface IndexPart {

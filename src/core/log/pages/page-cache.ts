@@ -1,6 +1,6 @@
-import { EVENT_MEMORY_BYTES } from '../event-index.js';
-import type { PageContent } from './page-codec.js';
-import type { StoredPage } from './stored-page.js';
+import { EVENT_MEMORY_BYTES } from '../event-index.ts';
+import type { PageContent } from './page-codec.ts';
+import type { StoredPage } from './stored-page.ts';
 
 const EMPTY_PAGE_BYTES = 2048;
 const ABORTED_BYTES = 64;

@@ -1,7 +1,7 @@
-import { ByteReader, type ByteWriter } from '../../../base/bytes.js';
-import type { AbortedTransaction } from '../../batch-types.js';
-import type { Position } from '../../ports/journal.js';
-import { EventIndex } from '../event-index.js';
+import { ByteReader, type ByteWriter } from '../../../base/bytes.ts';
+import type { AbortedTransaction } from '../../batch-types.ts';
+import type { Position } from '../../ports/journal.ts';
+import { EventIndex } from '../event-index.ts';
 
 /** What an index page holds. The sequences of `index` mean nothing: an event is known by its `endOffset`. */
 export interface PageContent {

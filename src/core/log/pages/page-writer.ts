@@ -1,14 +1,14 @@
-import type { AbortedTransaction } from '../../batch-types.js';
-import type { CoreContext } from '../../core-context.js';
-import type { Position } from '../../ports/journal.js';
-import { ByteWriter } from '../../../base/bytes.js';
-import { PAGE_RECORD_BYTES, writePageRecord } from '../../records/page-records.js';
-import { RecordType } from '../../records/records.js';
-import { EventIndex } from '../event-index.js';
-import type { EventLog } from '../event-log.js';
-import type { IndexPages } from './index-pages.js';
-import { encodePage, type PageContent } from './page-codec.js';
-import type { StoredPage } from './stored-page.js';
+import type { AbortedTransaction } from '../../batch-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { Position } from '../../ports/journal.ts';
+import { ByteWriter } from '../../../base/bytes.ts';
+import { PAGE_RECORD_BYTES, writePageRecord } from '../../records/page-records.ts';
+import { RecordType } from '../../records/records.ts';
+import { EventIndex } from '../event-index.ts';
+import type { EventLog } from '../event-log.ts';
+import type { IndexPages } from './index-pages.ts';
+import { encodePage, type PageContent } from './page-codec.ts';
+import type { StoredPage } from './stored-page.ts';
 
 /** A page absorbs its predecessor if that has at most this many times its events, so an event is rewritten only a few times. */
 const MERGE_RATIO = 2;

@@ -1,9 +1,9 @@
-import { nextTurn } from '../../../base/turn.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { EventLog } from '../event-log.js';
-import type { LogService } from '../log-service.js';
-import { PageDraft } from './page-writer.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { EventLog } from '../event-log.ts';
+import type { LogService } from '../log-service.ts';
+import { PageDraft } from './page-writer.ts';
 
 /**
  * Paging first begins when the tails hold this many times `indexTailEventsMax`. Until then, the store keeps its older

@@ -1,6 +1,6 @@
-import type { ByteReader, ByteWriter } from '../../../base/bytes.js';
-import type { Position } from '../../ports/journal.js';
-import type { EventIndex } from '../event-index.js';
+import type { ByteReader, ByteWriter } from '../../../base/bytes.ts';
+import type { Position } from '../../ports/journal.ts';
+import type { EventIndex } from '../event-index.ts';
 
 const NONE: readonly Position[] = [];
 

@@ -1,16 +1,16 @@
 // Stores the dead letters of a window. One journal entry holds them and finishes their offsets, so each is stored exactly once.
-import { Slice } from '../../../base/slices.js';
-import type { OutgoingMessage, WindowHooks } from '../../message.js';
-import type { Admission } from '../../queue/enqueue/admission.js';
-import { sizeOf } from '../../queue/enqueue/batch-size.js';
-import { FORMS } from '../../queue/enqueue/forms.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import type { DeadLetterTarget, GiveUpCause, WindowEvent, WindowRun } from '../../window-types.js';
-import type { Appends } from '../appends.js';
-import { readPage } from '../batches/batch-reads.js';
-import type { BatchLog } from '../event-log.js';
-import type { LogSource } from '../event-reads.js';
-import { awaitsDeadLetter, countOffsets, cutRuns, doneRun, type Window } from './window.js';
+import { Slice } from '../../../base/slices.ts';
+import type { OutgoingMessage, WindowHooks } from '../../message.ts';
+import type { Admission } from '../../queue/enqueue/admission.ts';
+import { sizeOf } from '../../queue/enqueue/batch-size.ts';
+import { FORMS } from '../../queue/enqueue/forms.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import type { DeadLetterTarget, GiveUpCause, WindowEvent, WindowRun } from '../../window-types.ts';
+import type { Appends } from '../appends.ts';
+import { readPage } from '../batches/batch-reads.ts';
+import type { BatchLog } from '../event-log.ts';
+import type { LogSource } from '../event-reads.ts';
+import { awaitsDeadLetter, countOffsets, cutRuns, doneRun, type Window } from './window.ts';
 
 /** What is read for one entry. */
 const STEP = { offsets: 1_000, bytes: 2 ** 20 };

@@ -9,9 +9,9 @@ import type {
   WindowRun,
   WindowSettlement,
   WindowSettleRequest,
-} from '../../window-types.js';
-import { doneRun, resized, type Window } from './window.js';
-import { counts, type LeaseEnd } from '../../lease-ends.js';
+} from '../../window-types.ts';
+import { doneRun, resized, type Window } from './window.ts';
+import { counts, type LeaseEnd } from '../../lease-ends.ts';
 
 /** A leased run, and what happens to it. */
 export interface Ending {

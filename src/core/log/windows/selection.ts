@@ -1,9 +1,9 @@
 // Chooses the records of one lease.
-import { firstIndexWhere } from '../../../base/binary-search.js';
-import type { BatchPage, StoredBatch } from '../../batch-types.js';
-import type { WindowLease, WindowLeaseRequest, WindowRules, WindowRun } from '../../window-types.js';
-import { isCommitted } from '../batches/committed-records.js';
-import { countOffsets, cutRuns, doneRun, overlay, type Window } from './window.js';
+import { firstIndexWhere } from '../../../base/binary-search.ts';
+import type { BatchPage, StoredBatch } from '../../batch-types.ts';
+import type { WindowLease, WindowLeaseRequest, WindowRules, WindowRun } from '../../window-types.ts';
+import { isCommitted } from '../batches/committed-records.ts';
+import { countOffsets, cutRuns, doneRun, overlay, type Window } from './window.ts';
 
 /** How many offsets beyond its limits a lease may take to finish a batch. This bounds a window whatever its producers do. */
 const OVERRUN_MAX = 5_000;

@@ -1,10 +1,10 @@
-import { afterJump } from '../../../base/clock.js';
-import type { LeasedBatches } from '../../batch-types.js';
-import { BrokerError } from '../../errors.js';
-import type { WindowHooks } from '../../message.js';
-import { notLeader } from '../../ports/leadership.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import { RecordType } from '../../records/records.js';
+import { afterJump } from '../../../base/clock.ts';
+import type { LeasedBatches } from '../../batch-types.ts';
+import { BrokerError } from '../../errors.ts';
+import type { WindowHooks } from '../../message.ts';
+import { notLeader } from '../../ports/leadership.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import { RecordType } from '../../records/records.ts';
 import type {
   GiveUpCause,
   WindowEvent,
@@ -12,14 +12,14 @@ import type {
   WindowLeaseRequest,
   WindowRules,
   WindowRun,
-} from '../../window-types.js';
-import { readPage } from '../batches/batch-reads.js';
-import type { BatchLog } from '../event-log.js';
-import { storeDeadLetters, type DeadLetterParts, type DeadLetterSource } from './dead-letters.js';
-import { eventKindOf, giveUpCauseOf, runAfter, uncounted, type Ending } from './endings.js';
-import { reachOf, select } from './selection.js';
-import { awaitsDeadLetter, cutRuns, doneRun, type Window, type WindowChange } from './window.js';
-import type { PlainCause } from '../../lease-ends.js';
+} from '../../window-types.ts';
+import { readPage } from '../batches/batch-reads.ts';
+import type { BatchLog } from '../event-log.ts';
+import { storeDeadLetters, type DeadLetterParts, type DeadLetterSource } from './dead-letters.ts';
+import { eventKindOf, giveUpCauseOf, runAfter, uncounted, type Ending } from './endings.ts';
+import { reachOf, select } from './selection.ts';
+import { awaitsDeadLetter, cutRuns, doneRun, type Window, type WindowChange } from './window.ts';
+import type { PlainCause } from '../../lease-ends.ts';
 
 /** How often a window repeats work that has failed, and checks that its holders' nodes are still in the cluster. */
 const POLL_MS = 500;

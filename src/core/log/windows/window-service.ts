@@ -1,19 +1,19 @@
-import type { LeasedBatches } from '../../batch-types.js';
-import type { Numbered } from '../../call-types.js';
-import { BrokerError } from '../../errors.js';
-import { notLeader } from '../../ports/leadership.js';
+import type { LeasedBatches } from '../../batch-types.ts';
+import type { Numbered } from '../../call-types.ts';
+import { BrokerError } from '../../errors.ts';
+import { notLeader } from '../../ports/leadership.ts';
 import type {
   WindowDescription,
   WindowLeaseRequest,
   WindowRefusal,
   WindowSetRequest,
   WindowSettleRequest,
-} from '../../window-types.js';
-import { isBatchLog, type BatchLog, type EventLog } from '../event-log.js';
-import type { DeadLetterParts } from './dead-letters.js';
-import { checkSettlements } from './endings.js';
-import { ServedWindow, writeWindow, type WindowParts } from './served-window.js';
-import { awaitsDeadLetter, countOffsets, type Window } from './window.js';
+} from '../../window-types.ts';
+import { isBatchLog, type BatchLog, type EventLog } from '../event-log.ts';
+import type { DeadLetterParts } from './dead-letters.ts';
+import { checkSettlements } from './endings.ts';
+import { ServedWindow, writeWindow, type WindowParts } from './served-window.ts';
+import { awaitsDeadLetter, countOffsets, type Window } from './window.ts';
 
 /** The windows of all logs of one partition. */
 const WINDOWS_MAX = 50_000;

@@ -1,5 +1,5 @@
-import { firstIndexWhere } from '../../../base/binary-search.js';
-import type { OffsetRange, WindowRun } from '../../window-types.js';
+import { firstIndexWhere } from '../../../base/binary-search.ts';
+import type { OffsetRange, WindowRun } from '../../window-types.ts';
 
 /** A change of a window as the journal stores it. With `origin` it is a whole window, as in a checkpoint. */
 export interface WindowChange {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import type { BrowsedMessage, BrowsePage, MessageState, TakeOrder, TakeOutcome } from '../../browse-types.js';
-import { LONGEST_PAUSE_MS } from '../../outbox/outbox.js';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
+import type { BrowsedMessage, BrowsePage, MessageState, TakeOrder, TakeOutcome } from '../../browse-types.ts';
+import { LONGEST_PAUSE_MS } from '../../outbox/outbox.ts';
 
 const channel = named('q');
 const text = ({ message: { body } }: BrowsedMessage): string => Buffer.from(body).toString();

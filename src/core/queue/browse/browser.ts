@@ -5,21 +5,21 @@ import type {
   TakeOrder,
   TakeOutcome,
   TakeRequest,
-} from '../../browse-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import { notLeader } from '../../ports/leadership.js';
-import type { Mover } from '../dead-letter/mover.js';
-import { MessageOut } from '../dispatch/delivery.js';
-import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import { reportDrop } from '../reports/drops.js';
-import { refuseWhenFarBehind } from '../state/backlog.js';
-import type { Bodies } from '../state/bodies.js';
-import type { Channels } from '../state/channels.js';
-import { readOrDamage } from '../state/damaged-bodies.js';
-import type { Effects } from '../state/effects.js';
-import { SlotSearch, type Found } from './slot-search.js';
+} from '../../browse-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import { notLeader } from '../../ports/leadership.ts';
+import type { Mover } from '../dead-letter/mover.ts';
+import { MessageOut } from '../dispatch/delivery.ts';
+import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import { reportDrop } from '../reports/drops.ts';
+import { refuseWhenFarBehind } from '../state/backlog.ts';
+import type { Bodies } from '../state/bodies.ts';
+import type { Channels } from '../state/channels.ts';
+import { readOrDamage } from '../state/damaged-bodies.ts';
+import type { Effects } from '../state/effects.ts';
+import { SlotSearch, type Found } from './slot-search.ts';
 
 interface Parts {
   readonly channels: Channels;

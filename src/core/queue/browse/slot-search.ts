@@ -1,9 +1,9 @@
-import { inSlices } from '../../../base/slices.js';
-import type { MessageRange, MessageRef, MessageState } from '../../browse-types.js';
-import type { ConsumePlace } from '../state/channels.js';
-import { CHUNK_SLOTS, State } from '../state/message-table.js';
-import type { QueueStore } from '../state/queue-store.js';
-import { SequenceIndex } from '../state/sequence-index.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { MessageRange, MessageRef, MessageState } from '../../browse-types.ts';
+import type { ConsumePlace } from '../state/channels.ts';
+import { CHUNK_SLOTS, State } from '../state/message-table.ts';
+import type { QueueStore } from '../state/queue-store.ts';
+import { SequenceIndex } from '../state/sequence-index.ts';
 
 /** The range of sequences that one pass collects grows by this factor, up to the limit. */
 const WINDOW_GROWTH = 8;

@@ -1,16 +1,16 @@
-import type { CoreContext } from '../../core-context.js';
-import { bodyBytesAt } from '../../message-codec.js';
-import type { Position } from '../../ports/journal.js';
-import { writeGroupState, writeReplace } from '../../records/commit-records.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import { GroupHold } from '../dispatch/group-holds.js';
-import type { ImmediateSource } from '../enqueue/plan.js';
-import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
-import { reportDrop } from '../reports/drops.js';
-import { isReporting, placeOf } from '../reports/reporting.js';
-import { placeBack } from '../settle/returns.js';
-import { Effects } from '../state/effects.js';
-import type { CommitPlan, PlannedSettlement } from './commit-plan.js';
+import type { CoreContext } from '../../core-context.ts';
+import { bodyBytesAt } from '../../message-codec.ts';
+import type { Position } from '../../ports/journal.ts';
+import { writeGroupState, writeReplace } from '../../records/commit-records.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import { GroupHold } from '../dispatch/group-holds.ts';
+import type { ImmediateSource } from '../enqueue/plan.ts';
+import { reportAcked, reportLeasesEnded } from '../reports/deliveries.ts';
+import { reportDrop } from '../reports/drops.ts';
+import { isReporting, placeOf } from '../reports/reporting.ts';
+import { placeBack } from '../settle/returns.ts';
+import { Effects } from '../state/effects.ts';
+import type { CommitPlan, PlannedSettlement } from './commit-plan.ts';
 
 /** The part of a commit's journal entry that concerns existing messages and groups. */
 export class CommitEntry implements ImmediateSource {

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog, type Log } from '../../../base/log.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog, type Log } from '../../../base/log.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
 
 it('warns of a missing dead-letter router only after the connectors have had time to start', async () => {
   const clock = new ManualClock();

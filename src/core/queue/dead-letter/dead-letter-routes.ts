@@ -1,28 +1,28 @@
-import { countDrops, reportDrop } from '../reports/drops.js';
-import { ByteWriter } from '../../../base/bytes.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
-import { encodeMessage, MessageView } from '../../message-codec.js';
-import type { Admission } from '../enqueue/admission.js';
-import { FORMS, type Form } from '../enqueue/forms.js';
-import { mayRefuse } from '../state/room.js';
-import type { Channels } from '../state/channels.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Death, HeldDeadLetter } from './held-dead-letters.js';
-import type { PendingDeadLetters } from './pending-dead-letters.js';
-import type { RouteTargets } from './route-targets.js';
-import { copyOf, type Mover } from './mover.js';
-import type { DeadLetter, DeadLetterCopy } from '../../dead-letter-types.js';
-import type { DeadLetterReason } from '../../queue-types.js';
+import { countDrops, reportDrop } from '../reports/drops.ts';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { encodeMessage, MessageView } from '../../message-codec.ts';
+import type { Admission } from '../enqueue/admission.ts';
+import { FORMS, type Form } from '../enqueue/forms.ts';
+import { mayRefuse } from '../state/room.ts';
+import type { Channels } from '../state/channels.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Death, HeldDeadLetter } from './held-dead-letters.ts';
+import type { PendingDeadLetters } from './pending-dead-letters.ts';
+import type { RouteTargets } from './route-targets.ts';
+import { copyOf, type Mover } from './mover.ts';
+import type { DeadLetter, DeadLetterCopy } from '../../dead-letter-types.ts';
+import type { DeadLetterReason } from '../../queue-types.ts';
 import {
   lostDeadLetter,
   provenanceFrom,
   reportDeadLetter,
   reportHeld,
   reportRefused,
-} from '../reports/departures.js';
-import { isReporting } from '../reports/reporting.js';
+} from '../reports/departures.ts';
+import { isReporting } from '../reports/reporting.ts';
 
 /** Most full queues that pass one dead letter on to their own dead-letter targets; the next one exceeds its limit. */
 const REFUSALS_MAX = 64;

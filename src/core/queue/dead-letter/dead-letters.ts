@@ -1,37 +1,37 @@
-import { expiryTime } from '../../../base/expiry.js';
-import { Slice } from '../../../base/slices.js';
-import { countDrops, reportDrop } from '../reports/drops.js';
-import { afterJump } from '../../../base/clock.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage, Provenance } from '../../message.js';
-import { encodeMessage, MessageView } from '../../message-codec.js';
-import { setAsidePicked } from '../state/damaged-bodies.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import { ByteWriter } from '../../../base/bytes.js';
-import type { Admission } from '../enqueue/admission.js';
-import type { Bodies } from '../state/bodies.js';
-import { countedDelayed, exceeds } from '../state/bounds.js';
-import type { Channels } from '../state/channels.js';
-import type { Effects } from '../state/effects.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { readyExpiryTime, type Finished } from '../state/pauses.js';
-import { HeldDeadLetterRetries } from './held-dead-letter-retries.js';
-import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.js';
-import type { PendingDeadLetters } from './pending-dead-letters.js';
-import type { Mover } from './mover.js';
-import type { DeadLetterCopy, Routing } from '../../dead-letter-types.js';
-import type { DeadLetterReason, DeadLetterTarget } from '../../queue-types.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import { Slice } from '../../../base/slices.ts';
+import { countDrops, reportDrop } from '../reports/drops.ts';
+import { afterJump } from '../../../base/clock.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage, Provenance } from '../../message.ts';
+import { encodeMessage, MessageView } from '../../message-codec.ts';
+import { setAsidePicked } from '../state/damaged-bodies.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { Admission } from '../enqueue/admission.ts';
+import type { Bodies } from '../state/bodies.ts';
+import { countedDelayed, exceeds } from '../state/bounds.ts';
+import type { Channels } from '../state/channels.ts';
+import type { Effects } from '../state/effects.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { readyExpiryTime, type Finished } from '../state/pauses.ts';
+import { HeldDeadLetterRetries } from './held-dead-letter-retries.ts';
+import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.ts';
+import type { PendingDeadLetters } from './pending-dead-letters.ts';
+import type { Mover } from './mover.ts';
+import type { DeadLetterCopy, Routing } from '../../dead-letter-types.ts';
+import type { DeadLetterReason, DeadLetterTarget } from '../../queue-types.ts';
 import {
   provenanceFrom,
   reportDropWithoutTarget,
   reportSendRefused,
   reportTtlEnded,
-} from '../reports/departures.js';
-import { isReporting } from '../reports/reporting.js';
-import { RouteTargets } from './route-targets.js';
-import { expireGroupWith } from './group-expiry.js';
+} from '../reports/departures.ts';
+import { isReporting } from '../reports/reporting.ts';
+import { RouteTargets } from './route-targets.ts';
+import { expireGroupWith } from './group-expiry.ts';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;

@@ -1,7 +1,7 @@
-import type { ByteWriter } from '../../../base/bytes.js';
-import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Extras, MessageTable } from '../state/message-table.js';
+import type { ByteWriter } from '../../../base/bytes.ts';
+import { RecordType, writeRequeue, writeSequences } from '../../records/records.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Extras, MessageTable } from '../state/message-table.ts';
 
 /**
  * A dead letter stores its first receive time as text in `maxReceiveQueue`, after this prefix, because the message table

@@ -1,6 +1,6 @@
-import type { CoreContext } from '../../core-context.js';
-import type { Queue } from '../state/grouped-queue.js';
-import { readyExpiryTime } from '../state/pauses.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { readyExpiryTime } from '../state/pauses.ts';
 
 /**
  * Call it when `expired` is about to leave. If the queue's router asks for it, this ends the TTL of the group's other ready messages.

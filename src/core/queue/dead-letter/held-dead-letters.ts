@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { DeadLetterReason } from '../../queue-types.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { DeadLetterReason } from '../../queue-types.ts';
 
 /*
  * A dead letter that waits for its target stays in its source queue, as a message whose delay never ends. The end of that delay encodes

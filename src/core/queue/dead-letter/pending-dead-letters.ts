@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { dropsHead } from '../state/bounds.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { dropsHead } from '../state/bounds.ts';
 
 /** Longest wait for dead letters, so that a stalled journal does not block read-only calls. */
 const WAIT_MS = 5_000;

@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
 import type {
   DeadLetter,
   DeadLetterCopy,
   DeadLetterRouter,
   IsGone,
   Routing,
-} from '../../dead-letter-types.js';
-import { BrokerError } from '../../errors.js';
-import type { StoredMessage } from '../../message.js';
-import type { Channels } from '../state/channels.js';
+} from '../../dead-letter-types.ts';
+import { BrokerError } from '../../errors.ts';
+import type { StoredMessage } from '../../message.ts';
+import type { Channels } from '../state/channels.ts';
 
 /** The connectors register their routers after the broker has opened, so a missing one is reported only after this time. */
 const ROUTERS_DUE_MS = 30_000;

@@ -1,10 +1,10 @@
-import type { CoreContext } from '../../core-context.js';
-import { dropsHead } from '../state/bounds.js';
-import { hasWaitingConsumer } from '../state/demand.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import type { Finished } from '../state/pauses.js';
-import type { Leftovers } from './leftovers.js';
+import type { CoreContext } from '../../core-context.ts';
+import { dropsHead } from '../state/bounds.ts';
+import { hasWaitingConsumer } from '../state/demand.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import type { Finished } from '../state/pauses.ts';
+import type { Leftovers } from './leftovers.ts';
 
 /**
  * The most new messages whose order of arrival is kept during a pause, because each dispatch goes through them again. If

@@ -1,8 +1,8 @@
-import { LinkedList, type Link } from '../../../base/linked-list.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { ConsumeRequest } from '../../queue-types.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Pause } from '../state/pauses.js';
+import { LinkedList, type Link } from '../../../base/linked-list.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { ConsumeRequest } from '../../queue-types.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Pause } from '../state/pauses.ts';
 
 /** Finds the ready messages of one queue that a selector wants. */
 export interface Selection {

@@ -1,20 +1,20 @@
-import type { Holder } from '../../../base/memory/holder.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { Bodies } from '../state/bodies.js';
-import type { ConsumePlace } from '../state/channels.js';
-import type { ConsumerState, Recipient, Run, Selection } from './consumer-rotation.js';
-import { pauseOf, Rotation, wantedBy } from './consumer-rotation.js';
-import type { EarlyDelivery } from './early-deliveries.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import type { Stop } from '../state/pauses.js';
-import type { Leases } from './leases.js';
-import { hasLeftovers } from './leftovers.js';
-import type { Picker } from './picker.js';
-import type { Consumer, ConsumeRequest } from '../../queue-types.js';
-import type { UnreadableBodies } from './unreadable-bodies.js';
-import { Receivers } from './receivers.js';
-import { admitSingle, electIfDue, isServed } from './single-active.js';
+import type { Holder } from '../../../base/memory/holder.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { Bodies } from '../state/bodies.ts';
+import type { ConsumePlace } from '../state/channels.ts';
+import type { ConsumerState, Recipient, Run, Selection } from './consumer-rotation.ts';
+import { pauseOf, Rotation, wantedBy } from './consumer-rotation.ts';
+import type { EarlyDelivery } from './early-deliveries.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { Stop } from '../state/pauses.ts';
+import type { Leases } from './leases.ts';
+import { hasLeftovers } from './leftovers.ts';
+import type { Picker } from './picker.ts';
+import type { Consumer, ConsumeRequest } from '../../queue-types.ts';
+import type { UnreadableBodies } from './unreadable-bodies.ts';
+import { Receivers } from './receivers.ts';
+import { admitSingle, electIfDue, isServed } from './single-active.ts';
 
 interface Parts {
   readonly bodies: Bodies;

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { StoredMessage } from '../../message.js';
-import type { Translators } from '../../message-codec.js';
-import { MessageView } from '../../message-codec.js';
-import { firstReceiveTime } from '../dead-letter/earlier-deliveries.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { MessageTable } from '../state/message-table.js';
-import type { Delivery, PeekedMessage } from '../../queue-types.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { StoredMessage } from '../../message.ts';
+import type { Translators } from '../../message-codec.ts';
+import { MessageView } from '../../message-codec.ts';
+import { firstReceiveTime } from '../dead-letter/earlier-deliveries.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { MessageTable } from '../state/message-table.ts';
+import type { Delivery, PeekedMessage } from '../../queue-types.ts';
 
 /** A delivered or peeked message. It wraps the journal's bytes and decodes them on first access. */
 export class MessageOut implements Delivery, PeekedMessage {

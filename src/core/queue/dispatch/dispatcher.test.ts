@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import type { MemoryFaults } from '../../../journal/memory/index.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { Delivery, QueueSettings } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import type { MemoryFaults } from '../../../journal/memory/index.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { Delivery, QueueSettings } from '../../queue-types.ts';
 
 const queue = 'q' as ChannelName;
 const lease = { kind: 'lease', leaseMs: 60_000 } as const;

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../journal/memory/index.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import type { Consumer, ConsumeRequest, Delivery, SendOptions, Settlement } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../journal/memory/index.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import type { Consumer, ConsumeRequest, Delivery, SendOptions, Settlement } from '../../queue-types.ts';
 
 const channel = 'orders' as ChannelName;
 const other = 'others' as ChannelName;

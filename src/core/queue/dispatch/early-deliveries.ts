@@ -1,4 +1,4 @@
-import { NumberMap } from '../../../base/number-map.js';
+import { NumberMap } from '../../../base/number-map.ts';
 
 /** The send that an early delivery belongs to, which may still be waiting for its answer. */
 export interface EarlySender {

@@ -1,13 +1,13 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { randomFrom } from '../../../../test/support/harness/random.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { Delivery, QueueSettings } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { randomFrom } from '../../../../test/support/harness/random.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { Delivery, QueueSettings } from '../../queue-types.ts';
 
 const queue = 'q' as ChannelName;
 const LEASE_MS = 60_000;

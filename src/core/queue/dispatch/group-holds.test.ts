@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { NOT_HELD_RETRY_MS } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { Delivery } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { NOT_HELD_RETRY_MS } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { Delivery } from '../../queue-types.ts';
 
 const QUEUE = 'q' as ChannelName;
 const LEASE_MS = 1000;

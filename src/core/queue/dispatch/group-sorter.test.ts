@@ -1,14 +1,14 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { shortenSlices } from '../../../../test/support/core/short-slices.js';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal, type MemoryJournalOptions } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import { channelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import { NO_TAGS, type Translator } from '../../message.js';
-import type { Delivery, QueueSettings, ReceiveRequest } from '../../queue-types.js';
-import { GROUPS_AHEAD_MAX } from './group-sorter.js';
+import { shortenSlices } from '../../../../test/support/core/short-slices.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal, type MemoryJournalOptions } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import { channelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import { NO_TAGS, type Translator } from '../../message.ts';
+import type { Delivery, QueueSettings, ReceiveRequest } from '../../queue-types.ts';
+import { GROUPS_AHEAD_MAX } from './group-sorter.ts';
 
 const channel = channelName('q');
 const groupKey = { protocol: 'test', defaultKey: '' };

@@ -1,16 +1,16 @@
-import { realTime } from '../../../base/clock.js';
-import { Slice } from '../../../base/slices.js';
-import type { CoreContext } from '../../core-context.js';
-import type { Translator } from '../../message.js';
-import { MessageView } from '../../message-codec.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import type { Bodies } from '../state/bodies.js';
-import type { Channels } from '../state/channels.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { groupKeyIn, KeyedGroups } from '../state/keyed-groups.js';
-import { State } from '../state/message-table.js';
-import { REQUEUED_LEVEL } from '../state/priority-levels.js';
-import { slotsOf } from '../state/slot-list.js';
+import { realTime } from '../../../base/clock.ts';
+import { Slice } from '../../../base/slices.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { Translator } from '../../message.ts';
+import { MessageView } from '../../message-codec.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import type { Bodies } from '../state/bodies.ts';
+import type { Channels } from '../state/channels.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { groupKeyIn, KeyedGroups } from '../state/keyed-groups.ts';
+import { State } from '../state/message-table.ts';
+import { REQUEUED_LEVEL } from '../state/priority-levels.ts';
+import { slotsOf } from '../state/slot-list.ts';
 
 /** Sorting stops while this many groups of a queue wait for their turn. That bounds the memory of a backlog with many keys. */
 export const GROUPS_AHEAD_MAX = 10_000;

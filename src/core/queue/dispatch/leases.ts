@@ -1,15 +1,15 @@
-import { afterJump, storedLeaseEnd } from '../../../base/clock.js';
-import { NumberMap } from '../../../base/number-map.js';
-import type { CoreContext } from '../../core-context.js';
-import type { GrantContent } from '../fault-hooks.js';
-import { MessageOut } from './delivery.js';
-import type { Effects } from '../state/effects.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import type { Delivery } from '../../queue-types.js';
-import { reportDelivered } from '../reports/deliveries.js';
-import { isReporting, placeOf } from '../reports/reporting.js';
-import { forwardingNodeOf } from '../../ports/forwarding-nodes.js';
-import { setHolder } from '../settle/lease-expiry.js';
+import { afterJump, storedLeaseEnd } from '../../../base/clock.ts';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { GrantContent } from '../fault-hooks.ts';
+import { MessageOut } from './delivery.ts';
+import type { Effects } from '../state/effects.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { Delivery } from '../../queue-types.ts';
+import { reportDelivered } from '../reports/deliveries.ts';
+import { isReporting, placeOf } from '../reports/reporting.ts';
+import { forwardingNodeOf } from '../../ports/forwarding-nodes.ts';
+import { setHolder } from '../settle/lease-expiry.ts';
 
 /** Turns picked messages into deliveries. */
 export class Leases {

@@ -1,11 +1,11 @@
-import type { CoreContext } from '../../core-context.js';
-import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import { dropsHead } from '../state/bounds.js';
-import { dropsNewAtOnce, waitsForFront } from '../state/front-expiry.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { stillFinished, type Finished } from '../state/pauses.js';
-import type { PostponedQueues } from './postponed-queues.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import { dropsHead } from '../state/bounds.ts';
+import { dropsNewAtOnce, waitsForFront } from '../state/front-expiry.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { stillFinished, type Finished } from '../state/pauses.ts';
+import type { PostponedQueues } from './postponed-queues.ts';
 
 /**
  * Expiry checks its time slice only after this many messages, which is more than one send can add. A backlog from a pause

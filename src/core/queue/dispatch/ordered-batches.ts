@@ -1,5 +1,5 @@
-import type { GroupedQueue, OrderedBatch } from '../state/grouped-queue.js';
-import type { QueueStore } from '../state/queue-store.js';
+import type { GroupedQueue, OrderedBatch } from '../state/grouped-queue.ts';
+import type { QueueStore } from '../state/queue-store.ts';
 
 /** The lease of a message whose acknowledgement waits for an earlier message is renewed for this long whenever it ends. */
 const WAITING_ACK_LEASE_MS = 10_000;

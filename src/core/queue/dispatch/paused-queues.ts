@@ -1,7 +1,7 @@
-import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
-import { hasWaitingReceiver } from '../state/demand.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.js';
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.ts';
+import { hasWaitingReceiver } from '../state/demand.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.ts';
 
 /**
  * How often paused queues are dispatched again. A pause that ends resumes its queue by itself, so the poll only finds the

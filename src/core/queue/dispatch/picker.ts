@@ -1,12 +1,12 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { ReceiveRequest } from '../../queue-types.js';
-import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.js';
-import { offer } from '../state/offers.js';
-import type { Stop } from '../state/pauses.js';
-import type { Selection } from './consumer-rotation.js';
-import { orderedBatch } from './ordered-batches.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { ReceiveRequest } from '../../queue-types.ts';
+import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.ts';
+import { offer } from '../state/offers.ts';
+import type { Stop } from '../state/pauses.ts';
+import type { Selection } from './consumer-rotation.ts';
+import { orderedBatch } from './ordered-batches.ts';
 
 /** How much one pick may take, and from which message group. */
 export interface PickLimits {

@@ -1,5 +1,5 @@
-import { Slice } from '../../../base/slices.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import { Slice } from '../../../base/slices.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
 
 /** The queues that have more to dispatch or to drop than one turn of the event loop has time for. */
 export class PostponedQueues {

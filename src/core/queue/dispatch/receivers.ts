@@ -1,5 +1,5 @@
-import type { ConsumeRequest, ConsumerProfile, ReceiveRequest } from '../../queue-types.js';
-import type { NamedConsumer } from '../../waiting-types.js';
+import type { ConsumeRequest, ConsumerProfile, ReceiveRequest } from '../../queue-types.ts';
+import type { NamedConsumer } from '../../waiting-types.ts';
 
 /** Most pollers, and most paused consumers, that a queue remembers. */
 const REMEMBERED_MAX = 100;

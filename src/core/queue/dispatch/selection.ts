@@ -1,13 +1,13 @@
-import { Slice } from '../../../base/slices.js';
-import type { CoreContext } from '../../core-context.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import type { MessageSelector } from '../../queue-types.js';
-import type { Bodies } from '../state/bodies.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import type { SlotList } from '../state/slot-list.js';
-import type { Selection } from './consumer-rotation.js';
-import { MessageOut } from './delivery.js';
+import { Slice } from '../../../base/slices.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import type { MessageSelector } from '../../queue-types.ts';
+import type { Bodies } from '../state/bodies.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import type { SlotList } from '../state/slot-list.ts';
+import type { Selection } from './consumer-rotation.ts';
+import { MessageOut } from './delivery.ts';
 
 /**
  * The selections of a queue check their time slice after testing this many bytes together. It counts bytes because a

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { Consumer, ConsumeRequest, Delivery } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { Consumer, ConsumeRequest, Delivery } from '../../queue-types.ts';
 
 const QUEUE = 'q' as ChannelName;
 

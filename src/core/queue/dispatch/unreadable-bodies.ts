@@ -1,9 +1,9 @@
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { setAsidePicked } from '../state/damaged-bodies.js';
-import { DamagedSlots } from '../state/bodies.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { Picker } from './picker.js';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { setAsidePicked } from '../state/damaged-bodies.ts';
+import { DamagedSlots } from '../state/bodies.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Picker } from './picker.ts';
 
 /** How long a message whose body could not be read is set aside. */
 const UNREADABLE_RETRY_MS = 30_000;

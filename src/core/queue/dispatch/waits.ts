@@ -1,9 +1,9 @@
-import type { Link } from '../../../base/linked-list.js';
-import { realTiming, type Timing } from '../../../base/scheduler.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { BrokerError } from '../../errors.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { Delivery, ReceiveRequest } from '../../queue-types.js';
+import type { Link } from '../../../base/linked-list.ts';
+import { realTiming, type Timing } from '../../../base/scheduler.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { BrokerError } from '../../errors.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
 
 /** A receive that waits for messages (a long poll). */
 export interface Waiter {

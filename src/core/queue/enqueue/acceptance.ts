@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { OutgoingMessage } from '../../message.js';
-import { mintedId } from '../../message-codec.js';
-import type { SendResult } from '../../queue-types.js';
-import type { EnqueueRecord } from '../../records/records.js';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Origin } from './landing.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { mintedId } from '../../message-codec.ts';
+import type { SendResult } from '../../queue-types.ts';
+import type { EnqueueRecord } from '../../records/records.ts';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Origin } from './landing.ts';
 
 /** An accepted message, which is also the result that its sender gets. */
 export class Acceptance implements SendResult {

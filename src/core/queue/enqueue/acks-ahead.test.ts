@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import { channelName } from '../../channel-name.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import { channelName } from '../../channel-name.ts';
 
 // A crash may lose a delivery's record. The next delivery then has the same number, and the old token is valid again.
 it('a token that is stale when its send is written acknowledges nothing when that send is durable', async () => {

@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { nextTurn } from '../../../base/turn.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import type { MemoryImage } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { Delivery, SendOptions } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import type { MemoryImage } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { Delivery, SendOptions } from '../../queue-types.ts';
 
 const IN = 'in' as ChannelName;
 const OUT = 'out' as ChannelName;

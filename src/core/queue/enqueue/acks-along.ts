@@ -1,14 +1,14 @@
-import type { CoreContext } from '../../core-context.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import { RecordType, writeSequences } from '../../records/records.js';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { Ack, LeaseToken, SettleReport } from '../../queue-types.js';
-import { reportAcked, reportLeasesEnded } from '../reports/deliveries.js';
-import { isReporting } from '../reports/reporting.js';
-import { BrokerError } from '../../errors.js';
-import type { SourceAlong } from './plan.js';
-import type { SendDetails } from './send-form.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import { RecordType, writeSequences } from '../../records/records.ts';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Ack, LeaseToken, SettleReport } from '../../queue-types.ts';
+import { reportAcked, reportLeasesEnded } from '../reports/deliveries.ts';
+import { isReporting } from '../reports/reporting.ts';
+import { BrokerError } from '../../errors.ts';
+import type { SourceAlong } from './plan.ts';
+import type { SendDetails } from './send-form.ts';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
 export class AcksAlong implements SourceAlong {

@@ -1,19 +1,19 @@
-import type { Holding, StoredState } from '../../../base/memory/account.js';
-import { storedShareBytes } from '../../../base/memory/stored-share.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import { BEHIND, crowdsOut, isBehind } from '../state/backlog.js';
-import { exceeds } from '../state/bounds.js';
-import type { Channels } from '../state/channels.js';
-import type { ResourceAlarm } from '../../queue-types.js';
-import { AdmittedBatch, hasQuotaPerMessage } from './admitted-batch.js';
-import { NO_CONTENT, type BatchSize } from './batch-size.js';
-import type { Form } from './forms.js';
-import { describeQueue, queuesMemoryBytes } from './queue-memory.js';
-import { QuotaCheck, type Targets } from './quota-check.js';
-import { LOW_MEMORY, SendTargets } from './send-targets.js';
+import type { Holding, StoredState } from '../../../base/memory/account.ts';
+import { storedShareBytes } from '../../../base/memory/stored-share.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { BEHIND, crowdsOut, isBehind } from '../state/backlog.ts';
+import { exceeds } from '../state/bounds.ts';
+import type { Channels } from '../state/channels.ts';
+import type { ResourceAlarm } from '../../queue-types.ts';
+import { AdmittedBatch, hasQuotaPerMessage } from './admitted-batch.ts';
+import { NO_CONTENT, type BatchSize } from './batch-size.ts';
+import type { Form } from './forms.ts';
+import { describeQueue, queuesMemoryBytes } from './queue-memory.ts';
+import { QuotaCheck, type Targets } from './quota-check.ts';
+import { LOW_MEMORY, SendTargets } from './send-targets.ts';
 
 /** Moves go on during a memory alarm, up to this multiple of the limit. */
 const MOVE_MEMORY_FACTOR = 1.25;

@@ -1,19 +1,19 @@
-import { storedShareBytes } from '../../../base/memory/stored-share.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { MessageView } from '../../message-codec.js';
-import { isLimited } from '../state/bounds.js';
-import type { Channels } from '../state/channels.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { refusesDeadLetter, Rooms } from '../state/room.js';
-import type { Form } from './forms.js';
-import type { Address } from './outbox-port.js';
-import { describeQueue } from './queue-memory.js';
-import type { QuotaCheck } from './quota-check.js';
-import { refusalOfOne, SendTargets } from './send-targets.js';
-import { shortCopy } from '../../ports/setbacks.js';
+import { storedShareBytes } from '../../../base/memory/stored-share.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { MessageView } from '../../message-codec.ts';
+import { isLimited } from '../state/bounds.ts';
+import type { Channels } from '../state/channels.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { refusesDeadLetter, Rooms } from '../state/room.ts';
+import type { Form } from './forms.ts';
+import type { Address } from './outbox-port.ts';
+import { describeQueue } from './queue-memory.ts';
+import type { QuotaCheck } from './quota-check.ts';
+import { refusalOfOne, SendTargets } from './send-targets.ts';
+import { shortCopy } from '../../ports/setbacks.ts';
 
 /** Where a message is stored next. `queue` is its target or, if there is an `address`, the outbox that leads to its target. */
 export interface Destination {

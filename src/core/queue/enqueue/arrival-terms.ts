@@ -1,9 +1,9 @@
-import type { MessagePolicy, OutgoingMessage } from '../../message.js';
-import type { QueueSettings } from '../../queue-types.js';
-import type { EnqueueRecord } from '../../records/records.js';
-import { storedFirstReceive } from '../dead-letter/earlier-deliveries.js';
-import { endOfLife } from '../state/bounds.js';
-import { levelOf, REQUEUED_LEVEL } from '../state/priority-levels.js';
+import type { MessagePolicy, OutgoingMessage } from '../../message.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import type { EnqueueRecord } from '../../records/records.ts';
+import { storedFirstReceive } from '../dead-letter/earlier-deliveries.ts';
+import { endOfLife } from '../state/bounds.ts';
+import { levelOf, REQUEUED_LEVEL } from '../state/priority-levels.ts';
 
 /** The delay, expiry, level and delivery limit with which a message enters a queue. */
 export type ArrivalTerms = Pick<

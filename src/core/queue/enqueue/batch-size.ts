@@ -1,5 +1,5 @@
-import type { PackedEvents } from '../../log-types.js';
-import { sharesContent, type OutgoingMessage } from '../../message.js';
+import type { PackedEvents } from '../../log-types.ts';
+import { sharesContent, type OutgoingMessage } from '../../message.ts';
 
 /** What the limits of a batch apply to. */
 export interface BatchSize {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { createMemoryJournal, type MemoryFaults, type MemoryImage } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import type { CallNumber } from '../../call-types.js';
-import { channelName } from '../../channel-name.js';
-import type { LeaseToken } from '../../queue-types.js';
-import type { EarlyEntry } from '../../reclaim-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { createMemoryJournal, type MemoryFaults, type MemoryImage } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import type { CallNumber } from '../../call-types.ts';
+import { channelName } from '../../channel-name.ts';
+import type { LeaseToken } from '../../queue-types.ts';
+import type { EarlyEntry } from '../../reclaim-types.ts';
 
 const channel = channelName('jobs');
 const HOLDER = { node: 'consumer' };

@@ -1,16 +1,16 @@
 // In a cluster, a message that is dispatched early takes a copy of its journal entry to its consumer's node. If the leader fails before
 // the commit, that node gives the entry to the next leader, so the repeated send is not delivered again. See docs/adr/0015.
-import { ByteReader } from '../../../base/bytes.js';
-import type { CallNumber } from '../../call-types.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
-import { bodyBytesAt } from '../../message-codec.js';
-import type { EarlyEntry } from '../../reclaim-types.js';
-import { readOutcome } from '../../records/call-outcomes.js';
-import { readEnqueueRecord, writeRequeue } from '../../records/records.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { setExtras } from './enqueue-record.js';
-import type { Acceptance } from './acceptance.js';
+import { ByteReader } from '../../../base/bytes.ts';
+import type { CallNumber } from '../../call-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { bodyBytesAt } from '../../message-codec.ts';
+import type { EarlyEntry } from '../../reclaim-types.ts';
+import { readOutcome } from '../../records/call-outcomes.ts';
+import { readEnqueueRecord, writeRequeue } from '../../records/records.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { setExtras } from './enqueue-record.ts';
+import type { Acceptance } from './acceptance.ts';
 
 /**
  * The largest entry that is dispatched early in a cluster, because a copy travels with the message and stays on the

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { EnqueueRecord } from '../../records/records.js';
-import type { Queue } from '../state/grouped-queue.js';
-import { arrivalTerms, type ArrivalRequest } from './arrival-terms.js';
-import type { Handling } from './outbox-port.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { EnqueueRecord } from '../../records/records.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { arrivalTerms, type ArrivalRequest } from './arrival-terms.ts';
+import type { Handling } from './outbox-port.ts';
 
 export function blankEnqueueRecord(): EnqueueRecord {
   return {

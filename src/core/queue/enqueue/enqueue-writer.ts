@@ -1,9 +1,9 @@
-import { ByteWriter } from '../../../base/bytes.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
-import { encodeMessage } from '../../message-codec.js';
-import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../../records/records.js';
-import type { Queue } from '../state/grouped-queue.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { encodeMessage } from '../../message-codec.ts';
+import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../../records/records.ts';
+import type { Queue } from '../state/grouped-queue.ts';
 
 const SCRATCH_BYTES = 4096;
 

@@ -1,19 +1,19 @@
-import { deferred, type Deferred } from '../../../base/deferred.js';
-import type { CallNumber } from '../../call-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { SendOutcome } from '../../queue-types.js';
-import type { PendingOperation } from '../../records/pipeline.js';
-import type { EnqueueRecord } from '../../records/records.js';
-import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.js';
-import { Acceptance } from './acceptance.js';
-import { setExtras } from './enqueue-record.js';
-import { EnqueueWriter } from './enqueue-writer.js';
-import { abandonArrival, landArrival, ORIGINS } from './landing.js';
-import type { Picked } from './picked-source.js';
-import { applyTransfer, writeTransfer } from './transfer-record.js';
-import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.js';
+import { deferred, type Deferred } from '../../../base/deferred.ts';
+import type { CallNumber } from '../../call-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { SendOutcome } from '../../queue-types.ts';
+import type { PendingOperation } from '../../records/pipeline.ts';
+import type { EnqueueRecord } from '../../records/records.ts';
+import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.ts';
+import { Acceptance } from './acceptance.ts';
+import { setExtras } from './enqueue-record.ts';
+import { EnqueueWriter } from './enqueue-writer.ts';
+import { abandonArrival, landArrival, ORIGINS } from './landing.ts';
+import type { Picked } from './picked-source.ts';
+import { applyTransfer, writeTransfer } from './transfer-record.ts';
+import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.ts';
 
 const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 /** Estimated bytes that an entry needs for each record, besides the content. */

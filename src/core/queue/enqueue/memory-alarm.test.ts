@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest';
-import { RecordingLog } from '../../../../test/support/core/disk-store.js';
-import { ManualClock } from '../../../base/clock.js';
-import { MemoryAccount } from '../../../base/memory/account.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import { channelName } from '../../channel-name.js';
+import { RecordingLog } from '../../../../test/support/core/disk-store.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { MemoryAccount } from '../../../base/memory/account.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import { channelName } from '../../channel-name.ts';
 
 it('the memory alarm is logged once a minute while it refuses sends', async () => {
   const [clock, log, channel] = [new ManualClock(), new RecordingLog(), channelName('q')];

@@ -1,12 +1,12 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { DeadLetterCopy, Routing } from '../../dead-letter-types.js';
-import type { AppendResult } from '../../log-types.js';
-import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.js';
-import type { EnqueueRecord } from '../../records/records.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Form } from './forms.js';
-import type { Acceptance } from './acceptance.js';
-import type { QueueSettings, SendOutcome } from '../../queue-types.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { DeadLetterCopy, Routing } from '../../dead-letter-types.ts';
+import type { AppendResult } from '../../log-types.ts';
+import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.ts';
+import type { EnqueueRecord } from '../../records/records.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Form } from './forms.ts';
+import type { Acceptance } from './acceptance.ts';
+import type { QueueSettings, SendOutcome } from '../../queue-types.ts';
 
 /** The target of an outbox message, and the outbox that it waits in. */
 export interface Address {

@@ -1,16 +1,16 @@
 import { beforeEach, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../journal/memory/index.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import type { JournalListener } from '../../ports/journal.js';
-import type { Delivery, DispatchMode, SendOutcome, Settlement } from '../../queue-types.js';
-import { CLUSTER_PATIENCE_MS } from './patient-send.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { MemoryFaults, MemoryImage, MemoryJournal } from '../../../journal/memory/index.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import type { JournalListener } from '../../ports/journal.ts';
+import type { Delivery, DispatchMode, SendOutcome, Settlement } from '../../queue-types.ts';
+import { CLUSTER_PATIENCE_MS } from './patient-send.ts';
 
 const orders = 'orders' as ChannelName;
 const others = 'others' as ChannelName;

@@ -1,7 +1,7 @@
-import { realTime, type Clock, type Timer } from '../../../base/clock.js';
-import type { EarlySender } from '../dispatch/early-deliveries.js';
-import type { Acceptance } from './acceptance.js';
-import type { Execution } from './execution.js';
+import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
+import type { EarlySender } from '../dispatch/early-deliveries.ts';
+import type { Acceptance } from './acceptance.ts';
+import type { Execution } from './execution.ts';
 
 /** After a slow ack, the next early messages are synced at once: 1, then 2, 4 and so on up to this. */
 const SYNCS_AT_ONCE_MAX = 64;

@@ -1,8 +1,8 @@
-import type { CoreContext } from '../../core-context.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import { RecordType, writeSequences } from '../../records/records.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { ImmediateSource, SourceAlong } from './plan.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import { RecordType, writeSequences } from '../../records/records.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { ImmediateSource, SourceAlong } from './plan.ts';
 
 /** A message that has been picked in order to move it. */
 export interface Picked {

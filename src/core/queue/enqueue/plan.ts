@@ -1,8 +1,8 @@
-import type { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { PositionMove, SendOutcome } from '../../queue-types.js';
-import type { EntryWriter } from '../../records/entry-writer.js';
-import type { AdmittedBatch } from './admitted-batch.js';
+import type { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { PositionMove, SendOutcome } from '../../queue-types.ts';
+import type { EntryWriter } from '../../records/entry-writer.ts';
+import type { AdmittedBatch } from './admitted-batch.ts';
 
 /** Log events that are written in the journal entry of a send: see `SendOptions.append`. */
 export interface EventsAlong {

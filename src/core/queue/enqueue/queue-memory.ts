@@ -1,7 +1,7 @@
-import type { Holding } from '../../../base/memory/account.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { SLOT_BYTES } from '../state/message-table.js';
-import type { QueueStore } from '../state/queue-store.js';
+import type { Holding } from '../../../base/memory/account.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { SLOT_BYTES } from '../state/message-table.ts';
+import type { QueueStore } from '../state/queue-store.ts';
 
 // Heap bytes per object, measured with names of typical length and rounded up.
 const QUEUE_BYTES = 2048;

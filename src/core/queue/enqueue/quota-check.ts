@@ -1,8 +1,8 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { BrokerError } from '../../errors.js';
-import type { StorageQuotas } from '../../storage-quotas/storage-quotas.js';
-import { refusesMoves, type StorageQuota } from '../../storage-quotas/tally.js';
-import type { Form } from './forms.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { BrokerError } from '../../errors.ts';
+import type { StorageQuotas } from '../../storage-quotas/storage-quotas.ts';
+import { refusesMoves, type StorageQuota } from '../../storage-quotas/tally.ts';
+import type { Form } from './forms.ts';
 
 export type Targets = readonly { readonly channel: ChannelName }[];
 

@@ -1,5 +1,5 @@
-import type { SendOptions } from '../../queue-types.js';
-import { amended, FORMS, type Form } from './forms.js';
+import type { SendOptions } from '../../queue-types.ts';
+import { amended, FORMS, type Form } from './forms.ts';
 
 /** The options of a send that remain when its form has been chosen. */
 export type SendDetails = Omit<SendOptions, 'createMissing' | 'isMove' | 'isShared' | 'quotas'>;

@@ -1,5 +1,5 @@
-import type { Holding, MemoryAccount } from '../../../base/memory/account.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import type { Holding, MemoryAccount } from '../../../base/memory/account.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
 
 export const LOW_MEMORY = 'memory is nearly full (see STORE_MEMORY_MAX_BYTES)';
 

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../../core-context.js';
-import type { KeySample } from '../../group-types.js';
-import { messageIn } from '../reports/reporting.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { groupKeyIn } from '../state/keyed-groups.js';
-import { lastSlotsOf } from '../state/slot-list.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { KeySample } from '../../group-types.ts';
+import { messageIn } from '../reports/reporting.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { groupKeyIn } from '../state/keyed-groups.ts';
+import { lastSlotsOf } from '../state/slot-list.ts';
 
 /** One sample looks at this many messages in flight, and at as many ready ones of each list. */
 const KEYS_SAMPLED_MAX = 100;

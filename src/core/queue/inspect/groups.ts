@@ -1,13 +1,13 @@
-import { inSlices } from '../../../base/slices.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { MessageView } from '../../message-codec.js';
-import type { ProtocolView } from '../../ports/observer.js';
-import type { InspectedGroup, InspectedGroups } from '../../waiting-types.js';
-import { messageIn } from '../reports/reporting.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { readOrDamage } from '../state/damaged-bodies.js';
-import { DamagedBytes } from '../../ports/journal.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { MessageView } from '../../message-codec.ts';
+import type { ProtocolView } from '../../ports/observer.ts';
+import type { InspectedGroup, InspectedGroups } from '../../waiting-types.ts';
+import { messageIn } from '../reports/reporting.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { readOrDamage } from '../state/damaged-bodies.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
 
 const GROUPS_MAX = 100;
 /** A larger state is not read, because the console asks every few seconds. */

@@ -1,13 +1,13 @@
-import type { CoreContext } from '../../core-context.js';
-import type { ProtocolView } from '../../ports/observer.js';
-import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../waiting-types.js';
-import { messageIn } from '../reports/reporting.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { readyInOrder } from '../state/priority-levels.js';
-import { State } from '../state/message-table.js';
-import { groupIdOf } from './groups.js';
-import { EXAMINED_MAX, QueueLeases } from './queue-leases.js';
-import { queueWaitOf } from './queue-wait.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { ProtocolView } from '../../ports/observer.ts';
+import { INSPECTED_MAX, type Inspection, type InspectRequest, type Wait } from '../../waiting-types.ts';
+import { messageIn } from '../reports/reporting.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { readyInOrder } from '../state/priority-levels.ts';
+import { State } from '../state/message-table.ts';
+import { groupIdOf } from './groups.ts';
+import { EXAMINED_MAX, QueueLeases } from './queue-leases.ts';
+import { queueWaitOf } from './queue-wait.ts';
 
 /** Most messages that one inspection decodes for their ids, which is needed only for those that tracing has not seen. */
 const DECODED_MAX = 10_000;

@@ -1,17 +1,17 @@
-import { inSlices } from '../../../base/slices.js';
-import type { CoreContext } from '../../core-context.js';
-import type { GroupList, GroupQuery, GroupSummary, KeySample, QueueGroups } from '../../group-types.js';
-import { MessageView } from '../../message-codec.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import type { ProtocolView } from '../../ports/observer.js';
-import { messageIn } from '../reports/reporting.js';
-import { readOrDamage } from '../state/damaged-bodies.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { readyInOrder } from '../state/priority-levels.js';
-import { sampleKeys } from './group-keys.js';
-import { groupIdOf } from './groups.js';
-import { EXAMINED_MAX, namesOf, QueueLeases } from './queue-leases.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { GroupList, GroupQuery, GroupSummary, KeySample, QueueGroups } from '../../group-types.ts';
+import { MessageView } from '../../message-codec.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import type { ProtocolView } from '../../ports/observer.ts';
+import { messageIn } from '../reports/reporting.ts';
+import { readOrDamage } from '../state/damaged-bodies.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { readyInOrder } from '../state/priority-levels.ts';
+import { sampleKeys } from './group-keys.ts';
+import { groupIdOf } from './groups.ts';
+import { EXAMINED_MAX, namesOf, QueueLeases } from './queue-leases.ts';
 
 /** With up to this many leases and locks, the blocked groups are found through them, and not among all groups. */
 const FEW_HOLDS = 1_000;

@@ -1,8 +1,8 @@
-import type { CoreContext } from '../../core-context.js';
-import type { ConsumerProfile } from '../../queue-types.js';
-import type { InspectedReceiver, NamedConsumer, Wait } from '../../waiting-types.js';
-import type { Holder } from '../dispatch/receivers.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { ConsumerProfile } from '../../queue-types.ts';
+import type { InspectedReceiver, NamedConsumer, Wait } from '../../waiting-types.ts';
+import type { Holder } from '../dispatch/receivers.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
 
 /** An inspection looks at this many messages in each state. */
 export const EXAMINED_MAX = 200_000;

@@ -1,9 +1,9 @@
-import type { CoreContext } from '../../core-context.js';
-import type { Wait } from '../../waiting-types.js';
-import { hungry, type ConsumerState } from '../dispatch/consumer-rotation.js';
-import { isFarBehind } from '../state/backlog.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { namesOf, POLLING_MS, type QueueLeases } from './queue-leases.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { Wait } from '../../waiting-types.ts';
+import { hungry, type ConsumerState } from '../dispatch/consumer-rotation.ts';
+import { isFarBehind } from '../state/backlog.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { namesOf, POLLING_MS, type QueueLeases } from './queue-leases.ts';
 
 /** Why the ready messages of a queue, or of a group that is not blocked, are not being delivered. */
 export function queueWaitOf(core: CoreContext, member: Queue, leases: QueueLeases): Wait {

@@ -1,14 +1,14 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { GroupHead, Holding, MessageMark, QueueSample, SampledMessage } from '../../progress-types.js';
-import type { QueueSettings } from '../../queue-types.js';
-import type { NamedConsumer } from '../../waiting-types.js';
-import { messageIn } from '../reports/reporting.js';
-import { oldestEnqueuedAt } from '../state/activity.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { groupIdOf } from './groups.js';
-import { EXAMINED_MAX, QueueLeases } from './queue-leases.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { GroupHead, Holding, MessageMark, QueueSample, SampledMessage } from '../../progress-types.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import type { NamedConsumer } from '../../waiting-types.ts';
+import { messageIn } from '../reports/reporting.ts';
+import { oldestEnqueuedAt } from '../state/activity.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { groupIdOf } from './groups.ts';
+import { EXAMINED_MAX, QueueLeases } from './queue-leases.ts';
 
 /** Most ordered groups in one sample. */
 const GROUP_HEADS_MAX = 1_000;

@@ -1,12 +1,12 @@
-import { LinkedList } from '../../../base/linked-list.js';
-import { NumberMap } from '../../../base/number-map.js';
-import type { ChannelName } from '../../channel-name.js';
-import { BrokerError } from '../../errors.js';
-import type { AcquiredLock, AcquireRequest, GroupLock } from '../../lock-types.js';
-import type { Delivery, ReceiveRequest } from '../../queue-types.js';
-import type { NamedConsumer } from '../../waiting-types.js';
-import type { Queue } from '../state/grouped-queue.js';
-import type { Waiting } from './lock-waits.js';
+import { LinkedList } from '../../../base/linked-list.ts';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { BrokerError } from '../../errors.ts';
+import type { AcquiredLock, AcquireRequest, GroupLock } from '../../lock-types.ts';
+import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
+import type { NamedConsumer } from '../../waiting-types.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import type { Waiting } from './lock-waits.ts';
 
 /** The locks of one queue. They live in memory only. */
 export class QueueLocks {

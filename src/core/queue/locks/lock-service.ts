@@ -1,20 +1,20 @@
-import { afterJump } from '../../../base/clock.js';
-import type { IdSource } from '../../../base/ids.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import type { AcquiredLock, AcquireRequest, GroupListRequest, GroupLock } from '../../lock-types.js';
-import { Receivers } from '../dispatch/receivers.js';
-import { reportLeasesEnded } from '../reports/deliveries.js';
-import { isReporting, placeOf } from '../reports/reporting.js';
-import type { Returns } from '../settle/returns.js';
-import type { Channels } from '../state/channels.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { findLock, HeldLock, lockLost, QueueLocks, requireLock } from './held-lock.js';
-import type { LockWaits } from './lock-waits.js';
-import type { ReclaimedLock } from '../../reclaim-types.js';
-import type { LeaseEnd } from '../../lease-ends.js';
-import { causesOfExpiry, noteRenewed } from '../settle/lease-expiry.js';
+import { afterJump } from '../../../base/clock.ts';
+import type { IdSource } from '../../../base/ids.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import type { AcquiredLock, AcquireRequest, GroupListRequest, GroupLock } from '../../lock-types.ts';
+import { Receivers } from '../dispatch/receivers.ts';
+import { reportLeasesEnded } from '../reports/deliveries.ts';
+import { isReporting, placeOf } from '../reports/reporting.ts';
+import type { Returns } from '../settle/returns.ts';
+import type { Channels } from '../state/channels.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { findLock, HeldLock, lockLost, QueueLocks, requireLock } from './held-lock.ts';
+import type { LockWaits } from './lock-waits.ts';
+import type { ReclaimedLock } from '../../reclaim-types.ts';
+import type { LeaseEnd } from '../../lease-ends.ts';
+import { causesOfExpiry, noteRenewed } from '../settle/lease-expiry.ts';
 
 interface Parts {
   readonly channels: Channels;

@@ -1,7 +1,7 @@
-import type { LinkedList } from '../../../base/linked-list.js';
-import { realTiming, type Timing } from '../../../base/scheduler.js';
-import { BrokerError } from '../../errors.js';
-import type { WaitContext } from '../dispatch/waits.js';
+import type { LinkedList } from '../../../base/linked-list.ts';
+import { realTiming, type Timing } from '../../../base/scheduler.ts';
+import { BrokerError } from '../../errors.ts';
+import type { WaitContext } from '../dispatch/waits.ts';
 
 interface Patient {
   readonly waitMs: number;

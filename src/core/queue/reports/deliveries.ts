@@ -1,12 +1,12 @@
-import { countDrops, dropReasonOf } from './drops.js';
-import type { CoreContext } from '../../core-context.js';
-import { newEvent, type EventDraft, type EventPlace } from '../../ports/observer.js';
-import type { Delivery, Receiver, Settlement, SettleReport } from '../../queue-types.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { idIn, isReporting, placeOf } from './reporting.js';
-import type { Tracked } from './tracked-messages.js';
-import { storedContentOf } from './stored-content.js';
-import { counts } from '../../lease-ends.js';
+import { countDrops, dropReasonOf } from './drops.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { newEvent, type EventDraft, type EventPlace } from '../../ports/observer.ts';
+import type { Delivery, Receiver, Settlement, SettleReport } from '../../queue-types.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { idIn, isReporting, placeOf } from './reporting.ts';
+import type { Tracked } from './tracked-messages.ts';
+import { storedContentOf } from './stored-content.ts';
+import { counts } from '../../lease-ends.ts';
 
 /** Reports a message that has just been leased. One that needs no acknowledgement is reported as `acked` too. */
 export function reportDelivered(

@@ -1,12 +1,12 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import type { Provenance, StoredMessage } from '../../message.js';
-import type { EventDetails, PlainEventKind } from '../../ports/observer.js';
-import type { DeadLetterReason, QueueSettings } from '../../queue-types.js';
-import type { Queue } from '../state/grouped-queue.js';
-import { firstEvent, reportNotEnqueued, reportPublished, storedEnqueue } from './enqueues.js';
-import { reportDrop } from './drops.js';
-import { idIn, placeOf, resourceNamed } from './reporting.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { Provenance, StoredMessage } from '../../message.ts';
+import type { EventDetails, PlainEventKind } from '../../ports/observer.ts';
+import type { DeadLetterReason, QueueSettings } from '../../queue-types.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { firstEvent, reportNotEnqueued, reportPublished, storedEnqueue } from './enqueues.ts';
+import { reportDrop } from './drops.ts';
+import { idIn, placeOf, resourceNamed } from './reporting.ts';
 
 /** A message in a queue. */
 interface Held {

@@ -1,12 +1,12 @@
-import { refusedCopyReason, type DropReason } from '../../drop-reasons.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage, Provenance, StoredMessage } from '../../message.js';
-import { newEvent, type EventDraft, type EventPlace, type MessageContent } from '../../ports/observer.js';
-import type { SendOutcome } from '../../queue-types.js';
-import { Acceptance } from '../enqueue/acceptance.js';
-import type { Queue } from '../state/grouped-queue.js';
-import { messageIn, placeNamed, placeOf, Sent } from './reporting.js';
-import { storedContentOf } from './stored-content.js';
+import { refusedCopyReason, type DropReason } from '../../drop-reasons.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage, Provenance, StoredMessage } from '../../message.ts';
+import { newEvent, type EventDraft, type EventPlace, type MessageContent } from '../../ports/observer.ts';
+import type { SendOutcome } from '../../queue-types.ts';
+import { Acceptance } from '../enqueue/acceptance.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { messageIn, placeNamed, placeOf, Sent } from './reporting.ts';
+import { storedContentOf } from './stored-content.ts';
 
 /** A message that reaches a queue or log. */
 export interface Enqueue {

@@ -1,6 +1,6 @@
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { NO_TAGS } from '../../message.js';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { NO_TAGS } from '../../message.ts';
 import type {
   MessagePolicy,
   NeutralView,
@@ -8,11 +8,11 @@ import type {
   OutgoingMessage,
   StoredMessage,
   Tags,
-} from '../../message.js';
-import { MessageView, originTags, type Translators } from '../../message-codec.js';
-import type { EventPlace, MessageContent } from '../../ports/observer.js';
-import type { Queue } from '../state/grouped-queue.js';
-import { StoredContent } from './stored-content.js';
+} from '../../message.ts';
+import { MessageView, originTags, type Translators } from '../../message-codec.ts';
+import type { EventPlace, MessageContent } from '../../ports/observer.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { StoredContent } from './stored-content.ts';
 
 /** Most events for single messages that one purge, deletion or seek reports. */
 export const BULK_EVENTS_MAX = 10_000;

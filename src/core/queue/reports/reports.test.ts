@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { Journeys } from '../../../../test/support/console/journeys.js';
-import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.js';
-import { BULK_EVENTS_MAX } from './reporting.js';
+import { Journeys } from '../../../../test/support/console/journeys.ts';
+import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
+import { BULK_EVENTS_MAX } from './reporting.ts';
 
 const ACK = { settlement: { kind: 'ack' }, durable: true } as const;
 

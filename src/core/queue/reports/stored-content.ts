@@ -1,8 +1,8 @@
-import type { ByteWriter } from '../../../base/bytes.js';
-import { encodeMessage, MessageView, type Translators } from '../../message-codec.js';
-import type { OutgoingMessage, StoredMessage } from '../../message.js';
-import { LazyContent, type ContentDecoder } from '../../ports/lazy-content.js';
-import type { MessageContent, ProtocolView } from '../../ports/observer.js';
+import type { ByteWriter } from '../../../base/bytes.ts';
+import { encodeMessage, MessageView, type Translators } from '../../message-codec.ts';
+import type { OutgoingMessage, StoredMessage } from '../../message.ts';
+import { LazyContent, type ContentDecoder } from '../../ports/lazy-content.ts';
+import type { MessageContent, ProtocolView } from '../../ports/observer.ts';
 
 /** A message that is being sent. */
 type Outgoing = StoredMessage & { readonly message: OutgoingMessage };

@@ -1,6 +1,6 @@
-import { PagedMap } from '../../../base/paged-map.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { ConsumerConnection } from '../../ports/observer.js';
+import { PagedMap } from '../../../base/paged-map.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { ConsumerConnection } from '../../ports/observer.ts';
 
 /** Most waiting messages whose ids are kept. Others are identified again when they are delivered. */
 const WAITING_MAX = 100_000;

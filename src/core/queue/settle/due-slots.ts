@@ -1,5 +1,5 @@
-import type { DeadlineHeap } from '../../../base/deadline-heap.js';
-import type { MessageTable } from '../state/message-table.js';
+import type { DeadlineHeap } from '../../../base/deadline-heap.ts';
+import type { MessageTable } from '../state/message-table.ts';
 
 export interface DueSlots {
   readonly slots: readonly number[];

@@ -1,22 +1,22 @@
-import type { CoreContext } from '../../core-context.js';
-import { requeue } from '../../lease-ends.js';
-import { UNCONTESTED } from '../../ports/leadership.js';
-import type { LeaseToken } from '../../queue-types.js';
+import type { CoreContext } from '../../core-context.ts';
+import { requeue } from '../../lease-ends.ts';
+import { UNCONTESTED } from '../../ports/leadership.ts';
+import type { LeaseToken } from '../../queue-types.ts';
 import type {
   EarlyEntry,
   LeaseHolder,
   NodeLeases,
   ReclaimedLease,
   ReclaimedLock,
-} from '../../reclaim-types.js';
-import { restoreEntry } from '../enqueue/early-entries.js';
-import type { Effects } from '../state/effects.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { slotsOf } from '../state/slot-list.js';
-import type { Returns } from './returns.js';
-import { EARLIER_HOLDERS, setHolder } from './lease-expiry.js';
-import type { OverdueLeases } from './overdue-leases.js';
+} from '../../reclaim-types.ts';
+import { restoreEntry } from '../enqueue/early-entries.ts';
+import type { Effects } from '../state/effects.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { slotsOf } from '../state/slot-list.ts';
+import type { Returns } from './returns.ts';
+import { EARLIER_HOLDERS, setHolder } from './lease-expiry.ts';
+import type { OverdueLeases } from './overdue-leases.ts';
 
 interface Parts {
   readonly effects: Effects;

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../channel-name.js';
-import { LiveExtents } from '../../records/live-extents.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { LAPSED_LEASES_MAX, LapsedLeases } from './lapsed-leases.js';
-import { QueueStore } from '../state/queue-store.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
+import type { ChannelName } from '../../channel-name.ts';
+import { LiveExtents } from '../../records/live-extents.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { LAPSED_LEASES_MAX, LapsedLeases } from './lapsed-leases.ts';
+import { QueueStore } from '../state/queue-store.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
 
 const OF_EACH = 10_000;
 

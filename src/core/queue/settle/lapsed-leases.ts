@@ -1,8 +1,8 @@
-import { LinkedMap } from '../../../base/linked-map.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import type { QueueStore } from '../state/queue-store.js';
-import type { LeaseToken } from '../../queue-types.js';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import type { QueueStore } from '../state/queue-store.ts';
+import type { LeaseToken } from '../../queue-types.ts';
 
 /** Most lapsed leases to remember for one queue. The oldest are forgotten first. */
 const PER_QUEUE_MAX = 10_000;

@@ -1,12 +1,12 @@
-import type { CoreContext } from '../../core-context.js';
-import type { PlainCause } from '../../lease-ends.js';
-import type { LeaseHolder } from '../../reclaim-types.js';
-import { NumberMap } from '../../../base/number-map.js';
-import { reportLeasesExpired } from '../reports/deliveries.js';
-import { isReporting } from '../reports/reporting.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import type { Returns } from './returns.js';
-import type { OverdueLeases } from './overdue-leases.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { PlainCause } from '../../lease-ends.ts';
+import type { LeaseHolder } from '../../reclaim-types.ts';
+import { NumberMap } from '../../../base/number-map.ts';
+import { reportLeasesExpired } from '../reports/deliveries.ts';
+import { isReporting } from '../reports/reporting.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Returns } from './returns.ts';
+import type { OverdueLeases } from './overdue-leases.ts';
 
 type Cause = ReturnType<LeaseHolder['causeOfExpiry']>;
 

@@ -1,6 +1,6 @@
-import type { CoreContext } from '../../core-context.js';
-import type { PlainCause } from '../../lease-ends.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { PlainCause } from '../../lease-ends.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
 
 /**
  * An overdue lease gets a provisional deadline this far ahead, because without a deadline it would count as endless. The

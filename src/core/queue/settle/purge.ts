@@ -1,8 +1,8 @@
-import type { CoreContext } from '../../core-context.js';
-import { PurgeBits } from '../../records/records.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import type { SlotList } from '../state/slot-list.js';
-import type { PurgeResult } from '../../queue-types.js';
+import type { CoreContext } from '../../core-context.ts';
+import { PurgeBits } from '../../records/records.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { SlotList } from '../state/slot-list.ts';
+import type { PurgeResult } from '../../queue-types.ts';
 
 /** What to purge: the states in `scope` (`PurgeBits`), below a sequence, in one group or the whole queue. */
 export interface PurgeOrder {

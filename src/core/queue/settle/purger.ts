@@ -1,20 +1,20 @@
-import { Slice } from '../../../base/slices.js';
-import type { ChannelName } from '../../channel-name.js';
-import { PARKED } from '../../commit-types.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError, shuttingDown } from '../../errors.js';
-import { notLeader } from '../../ports/leadership.js';
-import type { PurgeResult, PurgeScope } from '../../queue-types.js';
-import { PurgeBits } from '../../records/records.js';
-import { reportRemoval } from '../reports/drops.js';
-import { refuseWhenFarBehind } from '../state/backlog.js';
-import type { Channels } from '../state/channels.js';
-import type { Effects } from '../state/effects.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { State } from '../state/message-table.js';
-import { slotsOf } from '../state/slot-list.js';
-import { applyPurge } from './purge.js';
-import type { Sweeper } from './sweeper.js';
+import { Slice } from '../../../base/slices.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { PARKED } from '../../commit-types.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError, shuttingDown } from '../../errors.ts';
+import { notLeader } from '../../ports/leadership.ts';
+import type { PurgeResult, PurgeScope } from '../../queue-types.ts';
+import { PurgeBits } from '../../records/records.ts';
+import { reportRemoval } from '../reports/drops.ts';
+import { refuseWhenFarBehind } from '../state/backlog.ts';
+import type { Channels } from '../state/channels.ts';
+import type { Effects } from '../state/effects.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
+import { slotsOf } from '../state/slot-list.ts';
+import { applyPurge } from './purge.ts';
+import type { Sweeper } from './sweeper.ts';
 
 /** A purge of more ready messages than this takes several steps, each with a record of its own. */
 export const PURGE_STEP_MESSAGES = 50_000;

@@ -1,23 +1,23 @@
-import { storedLeaseEnd } from '../../../base/clock.js';
-import { deferred } from '../../../base/deferred.js';
-import type { CoreContext } from '../../core-context.js';
-import type { BrokerError } from '../../errors.js';
-import { refuseWhenFarBehind } from '../state/backlog.js';
-import type { PendingOperation } from '../../records/pipeline.js';
-import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.js';
-import type { Effects } from '../state/effects.js';
-import type { GroupedQueue } from '../state/grouped-queue.js';
-import { GroupHold } from '../dispatch/group-holds.js';
-import type { LapsedLeases } from './lapsed-leases.js';
-import type { Mover } from '../dead-letter/mover.js';
-import { acknowledgeInOrder, restoreBatches } from '../dispatch/ordered-batches.js';
-import { note, type Returns } from './returns.js';
-import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.js';
-import { reportAcked, reportNacked } from '../reports/deliveries.js';
-import { isReporting } from '../reports/reporting.js';
-import { noteRenewed } from './lease-expiry.js';
-import type { OverdueLeases } from './overdue-leases.js';
+import { storedLeaseEnd } from '../../../base/clock.ts';
+import { deferred } from '../../../base/deferred.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { BrokerError } from '../../errors.ts';
+import { refuseWhenFarBehind } from '../state/backlog.ts';
+import type { PendingOperation } from '../../records/pipeline.ts';
+import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { Effects } from '../state/effects.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { GroupHold } from '../dispatch/group-holds.ts';
+import type { LapsedLeases } from './lapsed-leases.ts';
+import type { Mover } from '../dead-letter/mover.ts';
+import { acknowledgeInOrder, restoreBatches } from '../dispatch/ordered-batches.ts';
+import { note, type Returns } from './returns.ts';
+import type { LeaseToken, SettleRequest, SettleResult } from '../../queue-types.ts';
+import { reportAcked, reportNacked } from '../reports/deliveries.ts';
+import { isReporting } from '../reports/reporting.ts';
+import { noteRenewed } from './lease-expiry.ts';
+import type { OverdueLeases } from './overdue-leases.ts';
 
 /** The leases of one queue that a call settles. */
 interface Batch {

@@ -1,15 +1,15 @@
-import { expiryCheckAt } from '../../../base/expiry.js';
-import type { CoreContext } from '../../core-context.js';
-import type { DeadLetters } from '../dead-letter/dead-letters.js';
-import { takeDue } from './due-slots.js';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.js';
-import { waitsForFront } from '../state/front-expiry.js';
-import { State } from '../state/message-table.js';
-import { offer, postponeExpiry } from '../state/offers.js';
-import { holdsExpiry } from '../state/pauses.js';
-import type { Returns } from './returns.js';
-import { expireLeases } from './lease-expiry.js';
-import type { OverdueLeases } from './overdue-leases.js';
+import { expiryCheckAt } from '../../../base/expiry.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import { takeDue } from './due-slots.ts';
+import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import { waitsForFront } from '../state/front-expiry.ts';
+import { State } from '../state/message-table.ts';
+import { offer, postponeExpiry } from '../state/offers.ts';
+import { holdsExpiry } from '../state/pauses.ts';
+import type { Returns } from './returns.ts';
+import { expireLeases } from './lease-expiry.ts';
+import type { OverdueLeases } from './overdue-leases.ts';
 
 /** Shortest time between two retention checks of a queue. */
 const RETIRE_EVERY_MS = 1000;

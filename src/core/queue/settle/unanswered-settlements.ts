@@ -1,5 +1,5 @@
-import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.js';
-import type { LeaseToken, SettleRequest, Settlement } from '../../queue-types.js';
+import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.ts';
+import type { LeaseToken, SettleRequest, Settlement } from '../../queue-types.ts';
 
 interface Parts {
   /** The slot of a token's message, or -1 if the token is no longer valid. */

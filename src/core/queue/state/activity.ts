@@ -1,6 +1,6 @@
-import type { QueueActivity, QueueReceiver } from '../../queue-stats-types.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import type { MessageTable } from './message-table.js';
+import type { QueueActivity, QueueReceiver } from '../../queue-stats-types.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { MessageTable } from './message-table.ts';
 
 /** The search for the oldest message looks at this many message groups, and at as many messages in flight. */
 const OLDEST_SEARCH_MAX = 1_000;

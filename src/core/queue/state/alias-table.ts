@@ -1,4 +1,4 @@
-import type { ChannelName } from '../../channel-name.js';
+import type { ChannelName } from '../../channel-name.ts';
 
 /** Maps aliases to channels, and knows which channels have an alias. */
 export class AliasTable {

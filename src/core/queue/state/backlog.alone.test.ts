@@ -1,15 +1,15 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { createMemoryJournal, type MemoryFaults, type MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { CoreLimits } from '../../core-context.js';
-import type { BrokerError } from '../../errors.js';
-import type { OutgoingMessage } from '../../message.js';
-import type { Delivery, ReceiveRequest, SendOutcome } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { createMemoryJournal, type MemoryFaults, type MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { CoreLimits } from '../../core-context.ts';
+import type { BrokerError } from '../../errors.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import type { Delivery, ReceiveRequest, SendOutcome } from '../../queue-types.ts';
 
 const on = (name: string): ChannelName => name as ChannelName;
 const QUEUE = on('q');

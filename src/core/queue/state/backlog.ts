@@ -1,5 +1,5 @@
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
 
 type Bounded = Pick<CoreContext, 'pipeline' | 'limits'>;
 

@@ -1,7 +1,7 @@
-import type { CoreContext } from '../../core-context.js';
-import { readOrDamage } from './damaged-bodies.js';
-import { readStored } from './stored-bytes.js';
-import { DamagedBytes } from '../../ports/journal.js';
+import type { CoreContext } from '../../core-context.ts';
+import { readOrDamage } from './damaged-bodies.ts';
+import { readStored } from './stored-bytes.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
 
 const EMPTY = new Uint8Array(0);
 

@@ -1,7 +1,7 @@
-import type { QueueLoad, QueueStats } from '../../queue-stats-types.js';
-import { BrokerError } from '../../errors.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import type { QueueSettings } from '../../queue-types.js';
+import type { QueueLoad, QueueStats } from '../../queue-stats-types.ts';
+import { BrokerError } from '../../errors.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { QueueSettings } from '../../queue-types.ts';
 
 /** A limit of zero, since 0 means unlimited. Messages reach only consumers that are already waiting. */
 export const NOTHING = -1;

@@ -1,18 +1,18 @@
-import { deferred } from '../../../base/deferred.js';
-import type { LogSettings } from '../../log-types.js';
-import type { ChannelName } from '../../channel-name.js';
-import { channelNameProblem } from '../../channel-name.js';
-import type { CoreContext } from '../../core-context.js';
-import { BrokerError } from '../../errors.js';
-import { ChannelKind, writeOpenChannel } from '../../records/records.js';
-import { EntryWriter } from '../../records/entry-writer.js';
-import type { PeerPartitions } from '../../ports/peer-partitions.js';
-import { resolveAlias, resolveFirstPart, type AliasedNames } from '../../group-names.js';
-import { AliasTable } from './alias-table.js';
-import type { GroupedQueue, Queue } from './grouped-queue.js';
-import type { OutboxPort } from '../enqueue/outbox-port.js';
-import type { QueueSettings } from '../../queue-types.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
+import { deferred } from '../../../base/deferred.ts';
+import type { LogSettings } from '../../log-types.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { channelNameProblem } from '../../channel-name.ts';
+import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
+import { ChannelKind, writeOpenChannel } from '../../records/records.ts';
+import { EntryWriter } from '../../records/entry-writer.ts';
+import type { PeerPartitions } from '../../ports/peer-partitions.ts';
+import { resolveAlias, resolveFirstPart, type AliasedNames } from '../../group-names.ts';
+import { AliasTable } from './alias-table.ts';
+import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { OutboxPort } from '../enqueue/outbox-port.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
 
 /** Allocates channel ids, which queues and logs share. */
 export class ChannelIds {

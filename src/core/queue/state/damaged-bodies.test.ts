@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { drain, SimulatedStore, STORE_DIRECTORY } from '../../../../test/support/simulated/store.js';
-import { repairStore, verifyStore } from '../../../journal/disk/index.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { StoredMessage } from '../../message.js';
-import type { QueueSettings } from '../../queue-types.js';
-import { exportState, importState } from '../../recovery/portable.js';
-import { COMMITS, useStoreFeature } from '../../ports/store-features.js';
+import { drain, SimulatedStore, STORE_DIRECTORY } from '../../../../test/support/simulated/store.ts';
+import { repairStore, verifyStore } from '../../../journal/disk/index.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { StoredMessage } from '../../message.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import { exportState, importState } from '../../recovery/portable.ts';
+import { COMMITS, useStoreFeature } from '../../ports/store-features.ts';
 
 const QUEUE = 'q' as ChannelName;
 const DEAD = 'dead' as ChannelName;

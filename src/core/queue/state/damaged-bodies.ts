@@ -1,12 +1,12 @@
-import type { CoreContext } from '../../core-context.js';
-import { MessageView } from '../../message-codec.js';
-import { DamagedBytes } from '../../ports/journal.js';
-import type { Position } from '../../ports/journal.js';
-import { Effects } from './effects.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import { State } from './message-table.js';
-import { readStored } from './stored-bytes.js';
-import { placeOf } from '../reports/reporting.js';
+import type { CoreContext } from '../../core-context.ts';
+import { MessageView } from '../../message-codec.ts';
+import { DamagedBytes } from '../../ports/journal.ts';
+import type { Position } from '../../ports/journal.ts';
+import { Effects } from './effects.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import { State } from './message-table.ts';
+import { readStored } from './stored-bytes.ts';
+import { placeOf } from '../reports/reporting.ts';
 
 /*
  * What happens to a message whose stored bytes are damaged: it is taken out of its queue or log, logged and counted. The

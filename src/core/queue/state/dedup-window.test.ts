@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import type { MemoryImage } from '../../../journal/memory/index.js';
-import type { OpenBroker } from '../../broker.js';
-import { openBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.js';
-import { GroupedQueue } from './grouped-queue.js';
-import { MessageTable } from './message-table.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import type { MemoryImage } from '../../../journal/memory/index.ts';
+import type { OpenBroker } from '../../broker.ts';
+import { openBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { DedupWindows, EXPIRED_PER_STEP_MAX } from './dedup-windows.ts';
+import { GroupedQueue } from './grouped-queue.ts';
+import { MessageTable } from './message-table.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
 
 const QUEUE = 'q' as ChannelName;
 

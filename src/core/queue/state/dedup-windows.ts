@@ -1,8 +1,8 @@
-import type { Clock } from '../../../base/clock.js';
-import { DeadlineHeap } from '../../../base/deadline-heap.js';
-import { LinkedMap } from '../../../base/linked-map.js';
-import type { DeadlineSource } from '../../../base/scheduler.js';
-import type { DedupEntry, GroupedQueue } from './grouped-queue.js';
+import type { Clock } from '../../../base/clock.ts';
+import { DeadlineHeap } from '../../../base/deadline-heap.ts';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import type { DeadlineSource } from '../../../base/scheduler.ts';
+import type { DedupEntry, GroupedQueue } from './grouped-queue.ts';
 
 /** Shortest time between two sweeps of a window that has no expired ids left. */
 const SWEEP_EVERY_MS = 1000;

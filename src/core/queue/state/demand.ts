@@ -2,16 +2,16 @@
  * Counts the messages that a queue's waiting receivers will take. Those messages never wait in the queue, so they need no
  * room under its length limits, even while dispatch has paused.
  */
-import { ByteWriter } from '../../../base/bytes.js';
-import type { CoreContext } from '../../core-context.js';
-import type { OutgoingMessage } from '../../message.js';
-import { encodeMessage, MessageView } from '../../message-codec.js';
-import type { DispatchMode, MessageSelector, PeekedMessage } from '../../queue-types.js';
-import { pauseOf, wantedBy } from '../dispatch/consumer-rotation.js';
-import { electIfDue, isServed } from '../dispatch/single-active.js';
-import { ExpectedArrivals } from './expected-arrivals.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import { groupKeyIn } from './keyed-groups.js';
+import { ByteWriter } from '../../../base/bytes.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { OutgoingMessage } from '../../message.ts';
+import { encodeMessage, MessageView } from '../../message-codec.ts';
+import type { DispatchMode, MessageSelector, PeekedMessage } from '../../queue-types.ts';
+import { pauseOf, wantedBy } from '../dispatch/consumer-rotation.ts';
+import { electIfDue, isServed } from '../dispatch/single-active.ts';
+import { ExpectedArrivals } from './expected-arrivals.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import { groupKeyIn } from './keyed-groups.ts';
 
 /** The oldest waiting receives that are counted, which bounds the cost of a send. */
 const WAITERS_COUNTED_MAX = 1000;

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from 'node:util';
-import { IdTable } from '../../../base/id-table.js';
-import { LinkedMap } from '../../../base/linked-map.js';
-import { isInternal, type ChannelName } from '../../channel-name.js';
-import { mintIdOf } from '../../message-codec.js';
-import { queueOfGroup, TAKEN_SUFFIX, type ChannelNames } from '../../group-names.js';
-import { COUNTED_EVENTS } from './counted-events.js';
-import { GroupedQueue, Queue } from './grouped-queue.js';
-import type { MessageTable } from './message-table.js';
-import type { QueueSettings } from '../../queue-types.js';
-import type { MeteredChannel } from '../../storage-quotas/tally.js';
+import { IdTable } from '../../../base/id-table.ts';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import { isInternal, type ChannelName } from '../../channel-name.ts';
+import { mintIdOf } from '../../message-codec.ts';
+import { queueOfGroup, TAKEN_SUFFIX, type ChannelNames } from '../../group-names.ts';
+import { COUNTED_EVENTS } from './counted-events.ts';
+import { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { MessageTable } from './message-table.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import type { MeteredChannel } from '../../storage-quotas/tally.ts';
 
 /** Most names of deleted queues to remember. The oldest are forgotten first. */
 const RETIRED_MAX = 10_000;

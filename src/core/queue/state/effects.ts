@@ -1,8 +1,8 @@
-import { writeGroupState } from '../../records/commit-records.js';
-import type { Pipeline } from '../../records/pipeline.js';
-import type { Requeue } from '../../records/records.js';
-import { RecordType, writeRequeue, writeSequences } from '../../records/records.js';
-import type { GroupedQueue } from './grouped-queue.js';
+import { writeGroupState } from '../../records/commit-records.ts';
+import type { Pipeline } from '../../records/pipeline.ts';
+import type { Requeue } from '../../records/records.ts';
+import { RecordType, writeRequeue, writeSequences } from '../../records/records.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
 
 /** Most bytes that one sequence takes in a record, used to size the deferred batch. */
 const SEQUENCE_BYTES = 20;

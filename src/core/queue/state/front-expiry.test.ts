@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { MemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker } from '../../broker.js';
-import { channelName } from '../../channel-name.js';
-import type { QueueSettings } from '../../queue-types.js';
-import { NOTHING } from './bounds.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { MemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker } from '../../broker.ts';
+import { channelName } from '../../channel-name.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import { NOTHING } from './bounds.ts';
 
 const channel = channelName('q');
 const message = (body: string, expirationMs?: number, priority = 0) => ({

@@ -2,9 +2,9 @@
  * With `QueueSettings.expiry`, a message whose TTL ends behind another one stays ready, without a deadline. It gets its deadline again
  * when it reaches the front, so the sweeper removes it even if nothing else looks at the queue.
  */
-import { NOTHING } from './bounds.js';
-import type { GroupedQueue, Queue } from './grouped-queue.js';
-import { State, type MessageTable } from './message-table.js';
+import { NOTHING } from './bounds.ts';
+import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import { State, type MessageTable } from './message-table.ts';
 
 /** The ready message that can expire, once one of this level has left. -1 if there is none. */
 export function expiringFront(table: MessageTable, queue: Queue, level: number): number {

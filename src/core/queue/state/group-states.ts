@@ -1,8 +1,8 @@
-import type { NumberMap } from '../../../base/number-map.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { LiveExtents } from '../../records/live-extents.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import { State, type MessageTable } from './message-table.js';
+import type { NumberMap } from '../../../base/number-map.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { LiveExtents } from '../../records/live-extents.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import { State, type MessageTable } from './message-table.ts';
 
 /** Where a group's state is stored, and when it was set (Unix ms). The position is -1 in a queue that is not durable. */
 export interface StoredState {

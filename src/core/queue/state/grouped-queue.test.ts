@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { channelName } from '../../channel-name.js';
-import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.js';
-import { GroupedQueue, Queue } from './grouped-queue.js';
-import { MessageTable } from './message-table.js';
+import { channelName } from '../../channel-name.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
+import { GroupedQueue, Queue } from './grouped-queue.ts';
+import { MessageTable } from './message-table.ts';
 
 it('forgets groups that were served through their locks, and keeps the order of the others', () => {
   const queue = new GroupedQueue(0, channelName('orders'), DEFAULT_QUEUE_SETTINGS, {

@@ -1,21 +1,21 @@
-import { LinkedList } from '../../../base/linked-list.js';
-import { LinkedMap } from '../../../base/linked-map.js';
-import { NumberMap } from '../../../base/number-map.js';
-import type { ChannelName } from '../../channel-name.js';
-import type { DropReason } from '../../drop-reasons.js';
-import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.js';
-import type { Receivers } from '../dispatch/receivers.js';
-import type { Waiter } from '../dispatch/waits.js';
-import type { HeldLock, QueueLocks } from '../locks/held-lock.js';
-import type { ExpectedArrivals } from './expected-arrivals.js';
-import type { MessageTable } from './message-table.js';
-import type { PausedDispatch } from './pauses.js';
-import { REQUEUED_LEVEL } from './priority-levels.js';
-import type { SequenceIndex } from './sequence-index.js';
-import { SlotList } from './slot-list.js';
-import type { QueueSettings } from '../../queue-types.js';
-import { MeteredChannel } from '../../storage-quotas/tally.js';
-import type { LeaseHolder } from '../../reclaim-types.js';
+import { LinkedList } from '../../../base/linked-list.ts';
+import { LinkedMap } from '../../../base/linked-map.ts';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import type { DropReason } from '../../drop-reasons.ts';
+import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.ts';
+import type { Receivers } from '../dispatch/receivers.ts';
+import type { Waiter } from '../dispatch/waits.ts';
+import type { HeldLock, QueueLocks } from '../locks/held-lock.ts';
+import type { ExpectedArrivals } from './expected-arrivals.ts';
+import type { MessageTable } from './message-table.ts';
+import type { PausedDispatch } from './pauses.ts';
+import { REQUEUED_LEVEL } from './priority-levels.ts';
+import type { SequenceIndex } from './sequence-index.ts';
+import { SlotList } from './slot-list.ts';
+import type { QueueSettings } from '../../queue-types.ts';
+import { MeteredChannel } from '../../storage-quotas/tally.ts';
+import type { LeaseHolder } from '../../reclaim-types.ts';
 
 /** What the dedup window remembers of an accepted message. */
 export interface DedupEntry {

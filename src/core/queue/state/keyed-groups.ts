@@ -1,11 +1,11 @@
-import { DeadlineHeap } from '../../../base/deadline-heap.js';
-import type { Steps } from '../../../base/slices.js';
-import type { CoreContext } from '../../core-context.js';
-import type { StoredMessage } from '../../message.js';
-import type { GroupedQueue, Keyed, Queue } from './grouped-queue.js';
-import { State } from './message-table.js';
-import type { QueueStore } from './queue-store.js';
-import { slotsOf } from './slot-list.js';
+import { DeadlineHeap } from '../../../base/deadline-heap.ts';
+import type { Steps } from '../../../base/slices.ts';
+import type { CoreContext } from '../../core-context.ts';
+import type { StoredMessage } from '../../message.ts';
+import type { GroupedQueue, Keyed, Queue } from './grouped-queue.ts';
+import { State } from './message-table.ts';
+import type { QueueStore } from './queue-store.ts';
+import { slotsOf } from './slot-list.ts';
 
 /** The messages that one step of `dissolve` moves. */
 const MESSAGES_PER_STEP = 256;

@@ -1,10 +1,10 @@
 import { describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { createMemoryJournal } from '../../../journal/memory/index.js';
-import { openBroker, type OpenBroker } from '../../broker.js';
-import type { ChannelName } from '../../channel-name.js';
-import { CHUNK_SLOTS, MessageTable, State } from './message-table.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { createMemoryJournal } from '../../../journal/memory/index.ts';
+import { openBroker, type OpenBroker } from '../../broker.ts';
+import type { ChannelName } from '../../channel-name.ts';
+import { CHUNK_SLOTS, MessageTable, State } from './message-table.ts';
 
 const STORED = { length: 1, bodyBytes: 1 };
 

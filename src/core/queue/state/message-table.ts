@@ -1,6 +1,6 @@
-import { NumberMap } from '../../../base/number-map.js';
-import type { Stored } from '../../records/records.js';
-import { throwViolation, type OnViolation } from '../../ports/invariants.js';
+import { NumberMap } from '../../../base/number-map.ts';
+import type { Stored } from '../../records/records.ts';
+import { throwViolation, type OnViolation } from '../../ports/invariants.ts';
 
 /** Slots per chunk. A slot is chunk number * CHUNK_SLOTS + index. */
 export const CHUNK_SLOTS = 16384;

@@ -1,6 +1,6 @@
 /* Adds messages to `GroupedQueue.landed`. */
-import type { GroupedQueue } from './grouped-queue.js';
-import type { QueueStore } from './queue-store.js';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { QueueStore } from './queue-store.ts';
 
 /** Leaves the expiry of a message that is ready, or about to be, to the end of the queue's next dispatch. */
 export function offer(store: QueueStore, queue: GroupedQueue, slot: number): void {

@@ -1,7 +1,7 @@
 /* Applies a queue's delay to the messages that its ordered groups already have. */
-import type { GroupedQueue, Queue } from './grouped-queue.js';
-import type { QueueStore } from './queue-store.js';
-import { slotsOf } from './slot-list.js';
+import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { QueueStore } from './queue-store.ts';
+import { slotsOf } from './slot-list.ts';
 
 /** Delays the messages of ordered groups that a higher `orderedDelayMsMax` affects. */
 export function raiseDelays(store: QueueStore, groupedQueue: GroupedQueue): void {

@@ -1,6 +1,6 @@
-import type { Steps } from '../../../base/slices.js';
-import type { GroupedQueue } from './grouped-queue.js';
-import type { MessageTable } from './message-table.js';
+import type { Steps } from '../../../base/slices.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { MessageTable } from './message-table.ts';
 
 /** The waiting messages of a deleted queue that are released in one step. */
 export const DELETION_STEP_MESSAGES = 20_000;

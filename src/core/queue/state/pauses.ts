@@ -3,9 +3,9 @@
  * (ADR-0098). So each dispatch of a queue ends with a `Stop` that says why it stopped, and the code that trims or expires a
  * queue requires a `Finished`, which only this file makes.
  */
-import { expiryTime } from '../../../base/expiry.js';
-import type { Clock } from '../../../base/clock.js';
-import type { GroupedQueue } from './grouped-queue.js';
+import { expiryTime } from '../../../base/expiry.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
 
 /** The longest time for which dispatch may lag behind while it keeps the queue's limits from applying. */
 export const DISPATCH_LAG_MS_MAX = 5000;

@@ -2,9 +2,9 @@
  * A queue has a list of ready messages for each level. Without `QueueSettings.ordering`, the level is the priority. With it, level 0 is
  * the normal priority, and the lower priorities have the levels from 1 on. So a backlog keeps its place when a queue gets that setting.
  */
-import type { QueueSettings } from '../../queue-types.js';
-import type { Queue } from './grouped-queue.js';
-import { slotsBySequence, slotsOf } from './slot-list.js';
+import type { QueueSettings } from '../../queue-types.ts';
+import type { Queue } from './grouped-queue.ts';
+import { slotsBySequence, slotsOf } from './slot-list.ts';
 
 /** With `ordering`, the level of requeued messages. It is above every priority. */
 export const REQUEUED_LEVEL = 32;

@@ -1,5 +1,5 @@
-import type { GroupedQueue, Queue } from './grouped-queue.js';
-import { State, type MessageTable } from './message-table.js';
+import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import { State, type MessageTable } from './message-table.ts';
 
 /** A run is not compacted before it has this many entries. */
 const COMPACTED_FROM = 64;

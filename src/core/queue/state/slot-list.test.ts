@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CHUNK_SLOTS, MessageTable, NO_SLOT, SLOT_BYTES } from './message-table.js';
-import { SlotList } from './slot-list.js';
+import { CHUNK_SLOTS, MessageTable, NO_SLOT, SLOT_BYTES } from './message-table.ts';
+import { SlotList } from './slot-list.ts';
 
 function slotWith(table: MessageTable, sequence: number): number {
   const slot = table.allocate(1, 0, { length: 10, bodyBytes: 7 });

@@ -1,6 +1,6 @@
-import { DeadlineHeap } from '../../../base/deadline-heap.js';
-import type { MessageTable } from './message-table.js';
-import { NO_SLOT } from './message-table.js';
+import { DeadlineHeap } from '../../../base/deadline-heap.ts';
+import type { MessageTable } from './message-table.ts';
+import { NO_SLOT } from './message-table.ts';
 
 /** A search this short is not worth remembering in `#lastReturn`. */
 const FEW_STEPS = 4;

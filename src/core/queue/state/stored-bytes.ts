@@ -1,6 +1,6 @@
-import type { CoreContext } from '../../core-context.js';
-import type { Position } from '../../ports/journal.js';
-import { notLeader } from '../../ports/leadership.js';
+import type { CoreContext } from '../../core-context.ts';
+import type { Position } from '../../ports/journal.ts';
+import { notLeader } from '../../ports/leadership.ts';
 
 /** `Journal.read`, but failures after leadership is lost become `notLeader`: the data may be discarded. */
 export function readStored(

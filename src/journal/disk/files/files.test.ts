@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/harness/folder.js';
-import { STEP_BYTES, writeWhole } from './files.js';
-import { nodeFiles } from './node-files.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.ts';
+import { STEP_BYTES, writeWhole } from './files.ts';
+import { nodeFiles } from './node-files.ts';
 
 it('writeWhole keeps the order of the parts when a file takes several writes', async () => {
   const folder = temporaryFolder();

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { reasonOf } from '../../../base/file-error.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { FileLayer, StoreFile } from './file-layer.js';
-import { TEMPORARY_SUFFIX } from '../layout.js';
+import { reasonOf } from '../../../base/file-error.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { FileLayer, StoreFile } from './file-layer.ts';
+import { TEMPORARY_SUFFIX } from '../layout.ts';
 
 /** Bytes written or read in one step. The event loop runs between steps. */
 export const STEP_BYTES = 1 << 20;

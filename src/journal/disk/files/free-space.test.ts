@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
-import { spaceOf, totalKiBFromDf } from './free-space.js';
+import { spaceOf, totalKiBFromDf } from './free-space.ts';
 
 const MIB = 1 << 20;
 const [FUSE, NFS] = [0x65735546, 0x6969];

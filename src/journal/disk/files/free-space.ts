@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import type { DiskSpace } from './file-layer.js';
+import type { DiskSpace } from './file-layer.ts';
 
 /** No file system is known to report a block size up to this one that differs from its fragment size. */
 const USUAL_BLOCK_BYTES = 4096;

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/harness/folder.js';
-import { nodeFiles } from './node-files.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.ts';
+import { nodeFiles } from './node-files.ts';
 
 let folder: ReturnType<typeof temporaryFolder>;
 beforeEach(() => {

@@ -1,9 +1,9 @@
 import fs from 'node:fs';
-import { makeDirectory, PRIVATE_FILE, PRIVATE_FOLDER } from '../../../base/files/durable.js';
-import { retryWhileBusy, syncDirectory } from '../../../base/files/platform.js';
-import { spaceOf } from './free-space.js';
-import { lockDirectory } from '../lock/lock.js';
-import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.js';
+import { makeDirectory, PRIVATE_FILE, PRIVATE_FOLDER } from '../../../base/files/durable.ts';
+import { retryWhileBusy, syncDirectory } from '../../../base/files/platform.ts';
+import { spaceOf } from './free-space.ts';
+import { lockDirectory } from '../lock/lock.ts';
+import type { DirectoryLock, Done, FileLayer, StoreFile } from './file-layer.ts';
 
 /** Buffers in one system call; Linux allows 1024. */
 const IOV_MAX = 1024;

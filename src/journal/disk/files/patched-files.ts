@@ -1,6 +1,6 @@
 import { basename } from 'node:path';
-import { BrokerError } from '../../../core/errors.js';
-import type { FileLayer, StoreFile } from './file-layer.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { FileLayer, StoreFile } from './file-layer.ts';
 
 /** Bytes to be written at an offset of a file. */
 export interface Patch {

@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
-import { nodeFiles } from './node-files.js';
-import { retryWhileBusy } from '../../../base/files/platform.js';
+import { nodeFiles } from './node-files.ts';
+import { retryWhileBusy } from '../../../base/files/platform.ts';
 
 const refusal = (code: string): Error => Object.assign(new Error(code), { code });
 

@@ -1,4 +1,4 @@
-import type { Done, FileLayer, LockLease, StoreFile } from '../files/file-layer.js';
+import type { Done, FileLayer, LockLease, StoreFile } from '../files/file-layer.ts';
 
 /**
  * The files of a locked store. A process that was suspended for longer than its lease may have lost the lock meanwhile, so without a valid

@@ -1,7 +1,7 @@
 import fs from 'node:fs/promises';
-import { HEARTBEAT_MS, SILENCE_MS } from './lock-lease.js';
-import { isListening } from './lock-socket.js';
-import { stateOf, type ProcessIdentity } from './process-identity.js';
+import { HEARTBEAT_MS, SILENCE_MS } from './lock-lease.ts';
+import { isListening } from './lock-socket.ts';
+import { stateOf, type ProcessIdentity } from './process-identity.ts';
 
 /** The heartbeat is a counter of fixed width at the start of the lock file, so that the file is valid JSON even halfway through a write. */
 const BEAT_OFFSET = '{"beat":"'.length;

@@ -1,6 +1,6 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { LockLease } from '../files/file-layer.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LockLease } from '../files/file-layer.ts';
 
 /** How often the holder of a lock writes a heartbeat. */
 export const HEARTBEAT_MS = 1000;

@@ -3,11 +3,11 @@ import fs, { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/pr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { fencedFiles } from './fenced-files.js';
-import { writeAt } from '../files/files.js';
-import { lockDirectory } from './lock.js';
-import { nodeFiles } from '../files/node-files.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { fencedFiles } from './fenced-files.ts';
+import { writeAt } from '../files/files.ts';
+import { lockDirectory } from './lock.ts';
+import { nodeFiles } from '../files/node-files.ts';
 
 let directory = '';
 
@@ -79,7 +79,7 @@ describe('the lock of a store directory', () => {
     const script =
       "import('./src/journal/disk/lock/lock.ts').then((m) => m.lockDirectory(process.argv[1]))" +
       ".then(() => { console.log('locked'); setInterval(() => {}, 1000); })";
-    const child = spawn(process.execPath, ['--import', 'tsx', '-e', script, directory], {
+    const child = spawn(process.execPath, ['-e', script, directory], {
       stdio: ['ignore', 'pipe', 'inherit'],
     });
     await new Promise((resolve) => child.stdout.once('data', resolve));

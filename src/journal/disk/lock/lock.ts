@@ -2,15 +2,15 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { SystemClock, type Clock } from '../../../base/clock.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { DirectoryLock } from '../files/file-layer.js';
-import { TEMPORARY_SUFFIX } from '../layout.js';
-import { isAlive, lockFileText, readHolder, writeBeat, type Holder, type Pause } from './lock-holder.js';
-import { Lease } from './lock-lease.js';
-import { isListening, listenInStore, type LockSocket } from './lock-socket.js';
-import { ownIdentity, stateOf } from './process-identity.js';
-import { PRIVATE_FILE } from '../../../base/files/durable.js';
+import { SystemClock, type Clock } from '../../../base/clock.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { DirectoryLock } from '../files/file-layer.ts';
+import { TEMPORARY_SUFFIX } from '../layout.ts';
+import { isAlive, lockFileText, readHolder, writeBeat, type Holder, type Pause } from './lock-holder.ts';
+import { Lease } from './lock-lease.ts';
+import { isListening, listenInStore, type LockSocket } from './lock-socket.ts';
+import { ownIdentity, stateOf } from './process-identity.ts';
+import { PRIVATE_FILE } from '../../../base/files/durable.ts';
 
 /** Attempts to take over from a dead holder. Each round is won by one of the contenders. */
 const ROUNDS_MAX = 100;

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { BlockCache, view } from './block-cache.js';
-import type { BlockSource } from './block-cache.js';
-import type { Segment } from '../segments.js';
+import { BlockCache, view } from './block-cache.ts';
+import type { BlockSource } from './block-cache.ts';
+import type { Segment } from '../segments.ts';
 
 const BLOCK_BYTES = 16 << 10;
 const OVERLAP_BYTES = 1 << 10;

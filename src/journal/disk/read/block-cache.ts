@@ -1,7 +1,7 @@
-import type { Position } from '../../../core/ports/journal.js';
-import type { Segment } from '../segments.js';
-import type { VerifiedReads } from './verified-reads.js';
-import { copyOf, isCopied } from '../../recent/views.js';
+import type { Position } from '../../../core/ports/journal.ts';
+import type { Segment } from '../segments.ts';
+import type { VerifiedReads } from './verified-reads.ts';
+import { copyOf, isCopied } from '../../recent/views.ts';
 
 /** Buffers of evicted blocks kept for reuse, as a share of `blocksMax`. This covers concurrent loads. */
 const SPARE_SHARE = 1 / 8;

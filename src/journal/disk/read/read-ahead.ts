@@ -1,5 +1,5 @@
-import type { StoreFile } from '../files/file-layer.js';
-import { readChunk } from '../files/files.js';
+import type { StoreFile } from '../files/file-layer.ts';
+import { readChunk } from '../files/files.ts';
 
 /** Bytes read in one step of a scan. */
 export const CHUNK_BYTES = 4 << 20;

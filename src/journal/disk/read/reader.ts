@@ -1,11 +1,11 @@
-import { BrokerError } from '../../../core/errors.js';
-import { DamagedBytes, type Position } from '../../../core/ports/journal.js';
-import { BlockCache, view, type Block } from './block-cache.js';
-import type { RecentBytes } from '../../recent/recent-bytes.js';
-import { copyOf } from '../../recent/views.js';
-import type { Segment } from '../segments.js';
-import { PAGE_BYTES } from './segment-verifier.js';
-import type { VerifiedReads } from './verified-reads.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { DamagedBytes, type Position } from '../../../core/ports/journal.ts';
+import { BlockCache, view, type Block } from './block-cache.ts';
+import type { RecentBytes } from '../../recent/recent-bytes.ts';
+import { copyOf } from '../../recent/views.ts';
+import type { Segment } from '../segments.ts';
+import { PAGE_BYTES } from './segment-verifier.ts';
+import type { VerifiedReads } from './verified-reads.ts';
 
 /** Block size for sequential reads. An extent is a multiple of it, or smaller than one block. */
 export const STREAM_BYTES = 1 << 20;

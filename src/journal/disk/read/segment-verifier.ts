@@ -1,6 +1,6 @@
-import { crc32 } from '../../../base/crc/crc32.js';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
+import { crc32 } from '../../../base/crc/crc32.ts';
+import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.ts';
+import type { Position } from '../../../core/ports/journal.ts';
 import {
   CHECKSUM_BYTES,
   CHECKSUM_SEED,
@@ -12,10 +12,10 @@ import {
   searchPattern,
   SHORT,
   verifyRun,
-} from '../entry.js';
-import { diagnoseEntry } from '../recovery/entry-diagnosis.js';
-import type { Diagnosis, SegmentBytes, Span } from '../recovery/entry-diagnosis.js';
-import { STEP_BYTES } from '../files/files.js';
+} from '../entry.ts';
+import { diagnoseEntry } from '../recovery/entry-diagnosis.ts';
+import type { Diagnosis, SegmentBytes, Span } from '../recovery/entry-diagnosis.ts';
+import { STEP_BYTES } from '../files/files.ts';
 
 /** The running checksum of a large entry is remembered at every position that is a multiple of this. */
 export const PAGE_BYTES = 4096;

@@ -1,15 +1,15 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { TestStore } from '../../../../test/support/core/disk-store.js';
-import { randomFrom } from '../../../../test/support/harness/random.js';
-import { seedOr } from '../../../../test/support/harness/switches.js';
-import { unpackFolder } from '../../../../test/upgrade/archive.js';
-import { DamagedBytes, ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { Journal } from '../../../core/ports/journal.js';
-import { stampEntry, verifyRun } from '../entry.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { repairStore, verifyStore } from '../index.js';
-import { nodeFiles } from '../files/node-files.js';
-import { findSegments, walkSegment } from '../recovery/scan.js';
+import { TestStore } from '../../../../test/support/core/disk-store.ts';
+import { randomFrom } from '../../../../test/support/harness/random.ts';
+import { seedOr } from '../../../../test/support/harness/switches.ts';
+import { unpackFolder } from '../../../../test/upgrade/archive.ts';
+import { DamagedBytes, ENTRY_HEADER_BYTES } from '../../../core/ports/journal.ts';
+import type { Journal } from '../../../core/ports/journal.ts';
+import { stampEntry, verifyRun } from '../entry.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { repairStore, verifyStore } from '../index.ts';
+import { nodeFiles } from '../files/node-files.ts';
+import { findSegments, walkSegment } from '../recovery/scan.ts';
 
 const MIB = 1 << 20;
 const SEED = seedOr(7);

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
-import { BrokerError } from '../../../core/errors.js';
-import { DamagedBytes, type Position } from '../../../core/ports/journal.js';
-import { copyOf, isCopied } from '../../recent/views.js';
-import type { Diagnosis, SegmentBytes, Span } from '../recovery/entry-diagnosis.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { writeWhole } from '../files/files.js';
-import { damagedName, tornName } from '../layout.js';
-import { PAGE_BYTES, SegmentVerifier, type Window } from './segment-verifier.js';
-import type { Segment, SegmentStore } from '../segments.js';
+import { BrokerError } from '../../../core/errors.ts';
+import { DamagedBytes, type Position } from '../../../core/ports/journal.ts';
+import { copyOf, isCopied } from '../../recent/views.ts';
+import type { Diagnosis, SegmentBytes, Span } from '../recovery/entry-diagnosis.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { writeWhole } from '../files/files.ts';
+import { damagedName, tornName } from '../layout.ts';
+import { PAGE_BYTES, SegmentVerifier, type Window } from './segment-verifier.ts';
+import type { Segment, SegmentStore } from '../segments.ts';
 
 /** Segments whose running checksums are remembered; each takes about a thousandth of its size in memory. */
 const VERIFIERS_MAX = 256;

@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import type { Position } from '../../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.ts';
+import type { Position } from '../../../core/ports/journal.ts';
 import {
   CHECKSUM_BYTES,
   CHECKSUM_SEED,
@@ -10,8 +10,8 @@ import {
   isHeader,
   kindOf,
   searchPattern,
-} from '../entry.js';
-import { STEP_BYTES } from '../files/files.js';
+} from '../entry.ts';
+import { STEP_BYTES } from '../files/files.ts';
 
 /**
  * A CRC-32 mismatch identifies one changed byte, but wider damage can produce the same mismatch by chance. An explanation is

@@ -1,9 +1,9 @@
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.js';
-import { newestFeatureFormat, STORE_FEATURES } from '../../../core/ports/store-features.js';
-import { entryOf, RecordingLog, TestStore } from '../../../../test/support/core/disk-store.js';
+import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.ts';
+import { newestFeatureFormat, STORE_FEATURES } from '../../../core/ports/store-features.ts';
+import { entryOf, RecordingLog, TestStore } from '../../../../test/support/core/disk-store.ts';
 
 let store: TestStore;
 

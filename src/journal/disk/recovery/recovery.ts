@@ -1,13 +1,13 @@
 import { basename, join } from 'node:path';
-import type { Log } from '../../../base/log.js';
-import { BrokerError } from '../../../core/errors.js';
-import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.js';
-import { DATA, END, kindOf, syncedBelowOf } from '../entry.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { STEP_BYTES, syncFile, writeAt, writeWhole } from '../files/files.js';
-import { tornName } from '../layout.js';
-import { evenWhenFull, isFull } from '../write/reserve.js';
-import { searchSegment, walkSegment, type FoundSegment } from './scan.js';
+import type { Log } from '../../../base/log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.ts';
+import { DATA, END, kindOf, syncedBelowOf } from '../entry.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { STEP_BYTES, syncFile, writeAt, writeWhole } from '../files/files.ts';
+import { tornName } from '../layout.ts';
+import { evenWhenFull, isFull } from '../write/reserve.ts';
+import { searchSegment, walkSegment, type FoundSegment } from './scan.ts';
 
 export type Visit = (position: Position, payload: Uint8Array) => void;
 

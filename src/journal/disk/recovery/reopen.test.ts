@@ -1,12 +1,12 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../../test/support/harness/folder.js';
-import { SystemClock } from '../../../base/clock.js';
-import { silentLog } from '../../../base/log.js';
-import { openBroker, type OpenBroker } from '../../../core/broker.js';
-import { channelName } from '../../../core/channel-name.js';
-import { CHUNK_SLOTS } from '../../../core/queue/state/message-table.js';
-import { openDiskJournal } from '../index.js';
-import { CHUNK_BYTES } from '../read/read-ahead.js';
+import { temporaryFolder } from '../../../../test/support/harness/folder.ts';
+import { SystemClock } from '../../../base/clock.ts';
+import { silentLog } from '../../../base/log.ts';
+import { openBroker, type OpenBroker } from '../../../core/broker.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { CHUNK_SLOTS } from '../../../core/queue/state/message-table.ts';
+import { openDiskJournal } from '../index.ts';
+import { CHUNK_BYTES } from '../read/read-ahead.ts';
 
 const channel = channelName('q');
 

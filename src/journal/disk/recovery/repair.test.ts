@@ -1,9 +1,9 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TestStore } from '../../../../test/support/core/disk-store.js';
-import { repairStore, verifyStore } from '../index.js';
-import { nodeFiles } from '../files/node-files.js';
+import { TestStore } from '../../../../test/support/core/disk-store.ts';
+import { repairStore, verifyStore } from '../index.ts';
+import { nodeFiles } from '../files/node-files.ts';
 
 let store: TestStore;
 

@@ -1,18 +1,18 @@
 import { basename, join } from 'node:path';
-import { BrokerError } from '../../../core/errors.js';
-import type { Position } from '../../../core/ports/journal.js';
-import { listCheckpoints, readCheckpoint } from '../checkpoints.js';
-import { BEGIN_BYTES, beginEntry, FILLER, stampKind } from '../entry.js';
-import { diagnoseEntry, withFlip, type Diagnosis } from './entry-diagnosis.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { syncFile, writable, writeAt, writeWhole } from '../files/files.js';
-import { readFormat } from '../format.js';
-import { checkpointName, tornName } from '../layout.js';
-import { nodeFiles } from '../files/node-files.js';
-import { patchedFiles, type Patch } from '../files/patched-files.js';
-import { scanLog, type Damage, type LogScan } from './recovery.js';
-import { findSegments, searchSegment, withSegmentBytes, type FoundSegment } from './scan.js';
-import { verifyStore } from './verify.js';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Position } from '../../../core/ports/journal.ts';
+import { listCheckpoints, readCheckpoint } from '../checkpoints.ts';
+import { BEGIN_BYTES, beginEntry, FILLER, stampKind } from '../entry.ts';
+import { diagnoseEntry, withFlip, type Diagnosis } from './entry-diagnosis.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { syncFile, writable, writeAt, writeWhole } from '../files/files.ts';
+import { readFormat } from '../format.ts';
+import { checkpointName, tornName } from '../layout.ts';
+import { nodeFiles } from '../files/node-files.ts';
+import { patchedFiles, type Patch } from '../files/patched-files.ts';
+import { scanLog, type Damage, type LogScan } from './recovery.ts';
+import { findSegments, searchSegment, withSegmentBytes, type FoundSegment } from './scan.ts';
+import { verifyStore } from './verify.ts';
 
 /** The most damaged places that one repair handles. */
 const STEPS_MAX = 10_000;

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.ts';
 import {
   ABSENT,
   BEGIN,
@@ -12,12 +12,12 @@ import {
   searchPattern,
   SHORT,
   syncedBelowOf,
-} from '../entry.js';
-import type { SegmentBytes } from './entry-diagnosis.js';
-import type { FileLayer, StoreFile } from '../files/file-layer.js';
-import { readChunk, withFile } from '../files/files.js';
-import { parseSegmentName, segmentName } from '../layout.js';
-import { CHUNK_BYTES, ReadAhead } from '../read/read-ahead.js';
+} from '../entry.ts';
+import type { SegmentBytes } from './entry-diagnosis.ts';
+import type { FileLayer, StoreFile } from '../files/file-layer.ts';
+import { readChunk, withFile } from '../files/files.ts';
+import { parseSegmentName, segmentName } from '../layout.ts';
+import { CHUNK_BYTES, ReadAhead } from '../read/read-ahead.ts';
 
 /** A segment file as found on disk. */
 export interface FoundSegment {

@@ -1,14 +1,14 @@
 import { join } from 'node:path';
-import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.js';
-import { listCheckpoints, readCheckpoint } from '../checkpoints.js';
-import { claimedLength, DATA, isHeader, kindOf } from '../entry.js';
-import { diagnoseEntry } from './entry-diagnosis.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { readFormat, type StoreFormat } from '../format.js';
-import { checkpointName } from '../layout.js';
-import { nodeFiles } from '../files/node-files.js';
-import { scanLog, type Damage, type LogScan, type Visit } from './recovery.js';
-import { findSegments, searchSegment, walkSegment, withSegmentBytes, type FoundSegment } from './scan.js';
+import { ENTRY_HEADER_BYTES, type Position } from '../../../core/ports/journal.ts';
+import { listCheckpoints, readCheckpoint } from '../checkpoints.ts';
+import { claimedLength, DATA, isHeader, kindOf } from '../entry.ts';
+import { diagnoseEntry } from './entry-diagnosis.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { readFormat, type StoreFormat } from '../format.ts';
+import { checkpointName } from '../layout.ts';
+import { nodeFiles } from '../files/node-files.ts';
+import { scanLog, type Damage, type LogScan, type Visit } from './recovery.ts';
+import { findSegments, searchSegment, walkSegment, withSegmentBytes, type FoundSegment } from './scan.ts';
 
 export interface CheckpointReport {
   readonly path: string;

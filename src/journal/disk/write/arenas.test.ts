@@ -1,12 +1,12 @@
 import { createHash } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { EntryWriter } from '../../../core/records/entry-writer.js';
-import { Arenas } from '../../recent/arenas.js';
-import { DATA } from '../entry.js';
-import { Batch } from './batch.js';
-import { RecentBytes } from '../../recent/recent-bytes.js';
-import type { Segment } from '../segments.js';
+import { EntryWriter } from '../../../core/records/entry-writer.ts';
+import { Arenas } from '../../recent/arenas.ts';
+import { DATA } from '../entry.ts';
+import { Batch } from './batch.ts';
+import { RecentBytes } from '../../recent/recent-bytes.ts';
+import type { Segment } from '../segments.ts';
 
 const ARENA_BYTES = 1 << 20;
 const RECENT_BYTES = 4 << 20;

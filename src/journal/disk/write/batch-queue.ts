@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { Batch } from './batch.js';
-import type { Committer } from './committer.js';
-import { Gathering } from './gathering.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Batch } from './batch.ts';
+import type { Committer } from './committer.ts';
+import { Gathering } from './gathering.ts';
 
 /** A batch of this size is written before the tick ends, in parallel with the write in progress. */
 const BATCH_BYTES_MAX = 512 * 1024;

@@ -1,7 +1,7 @@
-import type { Position } from '../../../core/ports/journal.js';
-import type { RecentBytes } from '../../recent/recent-bytes.js';
-import type { EntryKind } from '../entry.js';
-import type { Segment } from '../segments.js';
+import type { Position } from '../../../core/ports/journal.ts';
+import type { RecentBytes } from '../../recent/recent-bytes.ts';
+import type { EntryKind } from '../entry.ts';
+import type { Segment } from '../segments.ts';
 
 /** Entries that follow each other in one segment and are written together. */
 export class Batch {

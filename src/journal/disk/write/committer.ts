@@ -1,11 +1,11 @@
-import { DurationHistogram } from '../../../base/duration-histogram.js';
+import { DurationHistogram } from '../../../base/duration-histogram.ts';
 import { performance } from 'node:perf_hooks';
-import type { Position } from '../../../core/ports/journal.js';
-import type { Batch } from './batch.js';
-import { stampKind } from '../entry.js';
-import type { Done } from '../files/file-layer.js';
-import { Preallocator } from './preallocator.js';
-import type { Segment, SegmentStore } from '../segments.js';
+import type { Position } from '../../../core/ports/journal.ts';
+import type { Batch } from './batch.ts';
+import { stampKind } from '../entry.ts';
+import type { Done } from '../files/file-layer.ts';
+import { Preallocator } from './preallocator.ts';
+import type { Segment, SegmentStore } from '../segments.ts';
 
 /** Concurrent batch writes. One of libuv's four threads is left for reads. */
 const IN_FLIGHT_MAX = 3;

@@ -1,14 +1,14 @@
 import { beforeEach, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import { nextTurn } from '../../../base/turn.js';
-import { Arenas } from '../../recent/arenas.js';
-import { RecentBytes } from '../../recent/recent-bytes.js';
-import { DATA } from '../entry.js';
-import type { Segment } from '../segments.js';
-import { Batch } from './batch.js';
-import { BatchQueue } from './batch-queue.js';
-import type { Committer } from './committer.js';
-import { GATHER_MS } from './gathering.js';
+import { ManualClock } from '../../../base/clock.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import { Arenas } from '../../recent/arenas.ts';
+import { RecentBytes } from '../../recent/recent-bytes.ts';
+import { DATA } from '../entry.ts';
+import type { Segment } from '../segments.ts';
+import { Batch } from './batch.ts';
+import { BatchQueue } from './batch-queue.ts';
+import type { Committer } from './committer.ts';
+import { GATHER_MS } from './gathering.ts';
 
 /** A queue whose writes end when the test says so. */
 class Rig {

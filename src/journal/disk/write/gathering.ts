@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../../base/clock.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
 
 /** The longest time after one commit for which the next one waits. */
 export const GATHER_MS = 2;

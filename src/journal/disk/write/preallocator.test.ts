@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FailingFiles } from '../../../../test/support/core/failing-files.js';
-import { entryOf, TestStore } from '../../../../test/support/core/disk-store.js';
-import { nodeFiles } from '../files/node-files.js';
-import { verifyStore } from '../recovery/verify.js';
+import { FailingFiles } from '../../../../test/support/core/failing-files.ts';
+import { entryOf, TestStore } from '../../../../test/support/core/disk-store.ts';
+import { nodeFiles } from '../files/node-files.ts';
+import { verifyStore } from '../recovery/verify.ts';
 
 const EXTENT_BYTES = 64 * 1024;
 /** For this extent size: the size of one zero fill, and the gap that is left before it. */

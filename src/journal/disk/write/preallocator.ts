@@ -1,6 +1,6 @@
-import { deferred } from '../../../base/deferred.js';
-import type { Batch } from './batch.js';
-import type { Segment } from '../segments.js';
+import { deferred } from '../../../base/deferred.ts';
+import type { Batch } from './batch.ts';
+import type { Segment } from '../segments.ts';
 
 /** How much is zero-filled at once, as a share of an extent. */
 const FILL_SHARE = 1 / 64;

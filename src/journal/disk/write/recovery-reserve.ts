@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import type { FileLayer, StoreFile } from '../files/file-layer.js';
-import { STEP_BYTES, writeAt } from '../files/files.js';
-import { RECOVERY_RESERVE_FILE } from '../layout.js';
-import { isFull } from './reserve.js';
+import type { FileLayer, StoreFile } from '../files/file-layer.ts';
+import { STEP_BYTES, writeAt } from '../files/files.ts';
+import { RECOVERY_RESERVE_FILE } from '../layout.ts';
+import { isFull } from './reserve.ts';
 
 /** The most disk space that is held back for recovering from a full disk. */
 export const RECOVERY_RESERVE_BYTES_MAX = 32 << 20;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../base/clock.js';
-import type { Journal } from '../../../core/ports/journal.js';
-import { entryOf, RecordingLog } from '../../../../test/support/core/disk-store.js';
-import { SimulatedDisk } from '../../../../test/support/simulated/disk.js';
-import { openDiskJournal } from '../index.js';
+import { ManualClock } from '../../../base/clock.ts';
+import type { Journal } from '../../../core/ports/journal.ts';
+import { entryOf, RecordingLog } from '../../../../test/support/core/disk-store.ts';
+import { SimulatedDisk } from '../../../../test/support/simulated/disk.ts';
+import { openDiskJournal } from '../index.ts';
 
 const directory = '/store';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
-import type { FileLayer } from '../files/file-layer.js';
-import { syncFile, writeAt } from '../files/files.js';
-import { RESERVE_FILE } from '../layout.js';
+import type { FileLayer } from '../files/file-layer.ts';
+import { syncFile, writeAt } from '../files/files.ts';
+import { RESERVE_FILE } from '../layout.ts';
 
 /** Enough for a lock, a format file and what a crash usually leaves of the last commit. */
 const RESERVE_BYTES = 256 << 10;

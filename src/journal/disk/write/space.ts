@@ -1,7 +1,7 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { MOVE_FLOOR_SHARE } from '../../../core/ports/journal.js';
-import type { FileLayer } from '../files/file-layer.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { MOVE_FLOOR_SHARE } from '../../../core/ports/journal.ts';
+import type { FileLayer } from '../files/file-layer.ts';
 
 /** How often the free space is checked. */
 const POLL_MS = 1000;

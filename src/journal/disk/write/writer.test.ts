@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { entryOf, TestStore, type OpenStore } from '../../../../test/support/core/disk-store.js';
-import { nextTurn } from '../../../base/turn.js';
-import type { FileLayer } from '../files/file-layer.js';
-import { nodeFiles } from '../files/node-files.js';
+import { entryOf, TestStore, type OpenStore } from '../../../../test/support/core/disk-store.ts';
+import { nextTurn } from '../../../base/turn.ts';
+import type { FileLayer } from '../files/file-layer.ts';
+import { nodeFiles } from '../files/node-files.ts';
 
 const EXTENT_BYTES = 256 << 10;
 const LARGE = 'x'.repeat(100_000);

@@ -1,11 +1,11 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { Log } from '../../../base/log.js';
-import { BrokerError } from '../../../core/errors.js';
-import { ENTRY_HEADER_BYTES, type JournalListener, type Position } from '../../../core/ports/journal.js';
-import type { Arenas } from '../../recent/arenas.js';
-import { Batch } from './batch.js';
-import { BatchQueue } from './batch-queue.js';
-import { Committer, type BatchSource } from './committer.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Log } from '../../../base/log.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { ENTRY_HEADER_BYTES, type JournalListener, type Position } from '../../../core/ports/journal.ts';
+import type { Arenas } from '../../recent/arenas.ts';
+import { Batch } from './batch.ts';
+import { BatchQueue } from './batch-queue.ts';
+import { Committer, type BatchSource } from './committer.ts';
 import {
   BEGIN,
   BEGIN_BYTES,
@@ -16,11 +16,11 @@ import {
   stampEntry,
   stampKind,
   type EntryKind,
-} from '../entry.js';
-import { GATHER_CLOCK } from './gathering.js';
-import type { RecentBytes } from '../../recent/recent-bytes.js';
-import type { Segment, SegmentStore } from '../segments.js';
-import { assertPositionRises } from '../../../core/ports/invariants.js';
+} from '../entry.ts';
+import { GATHER_CLOCK } from './gathering.ts';
+import type { RecentBytes } from '../../recent/recent-bytes.ts';
+import type { Segment, SegmentStore } from '../segments.ts';
+import { assertPositionRises } from '../../../core/ports/invariants.ts';
 
 /** How long writing pauses after a write failed for lack of space. */
 const RETRY_DELAY_MS = 100;

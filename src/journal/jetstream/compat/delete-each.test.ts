@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sampleBy } from '../../../../test/support/simulated/stream.js';
-import { ManualClock } from '../../../base/clock.js';
-import { deleteEach } from './delete-each.js';
-import type { StoredMessage } from '../stream.js';
+import { sampleBy } from '../../../../test/support/simulated/stream.ts';
+import { ManualClock } from '../../../base/clock.ts';
+import { deleteEach } from './delete-each.ts';
+import type { StoredMessage } from '../stream.ts';
 
 const messages = (subjects: readonly string[]): readonly StoredMessage[] =>
   subjects.map((subject, i) => ({ seq: i + 1, subject, payload: Buffer.from(subject) }));

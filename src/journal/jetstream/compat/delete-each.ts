@@ -1,5 +1,5 @@
-import type { StoredMessage } from '../stream.js';
-import { byVote, type VoteParts } from '../vote.js';
+import type { StoredMessage } from '../stream.ts';
+import { byVote, type VoteParts } from '../vote.ts';
 
 const DELETES_IN_FLIGHT = 16;
 /** A larger message, usually part of a checkpoint, is deleted without the eight extra reads of a vote. */

@@ -1,9 +1,9 @@
 // The work-arounds for old NATS servers (docs/adr/0024). The journal sees the same `FencedStream` on every version.
-import type { Clock } from '../../../base/clock.js';
-import { decorated, type FencedStream } from '../stream.js';
-import { deleteEach, type SingleMessages } from './delete-each.js';
-import { supports } from './features.js';
-import { withoutRefusals } from './without-refusals.js';
+import type { Clock } from '../../../base/clock.ts';
+import { decorated, type FencedStream } from '../stream.ts';
+import { deleteEach, type SingleMessages } from './delete-each.ts';
+import { supports } from './features.ts';
+import { withoutRefusals } from './without-refusals.ts';
 
 export { supports };
 

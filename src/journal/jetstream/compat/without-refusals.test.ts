@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import type { Expected, FencedStream, PublishError } from '../stream.js';
-import { withoutRefusals } from './without-refusals.js';
+import type { Expected, FencedStream, PublishError } from '../stream.ts';
+import { withoutRefusals } from './without-refusals.ts';
 
 const KIB = 1024;
 

@@ -1,4 +1,4 @@
-import { decorated, PublishError, type Expected, type FencedStream } from '../stream.js';
+import { decorated, PublishError, type Expected, type FencedStream } from '../stream.ts';
 
 /** The most that a server stores in addition to a payload: subject, headers, sequence, time and checksum. */
 const OVERHEAD_BYTES = 512;

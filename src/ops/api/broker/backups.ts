@@ -1,11 +1,11 @@
 import * as v from 'valibot';
-import { filledList, oneOf, structure, whole } from '../../../input/schemas/shapes.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Backups } from '../../backup/backups.js';
-import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../requests/limits.js';
-import { readBody } from '../messages/message-json.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import { filledList, oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Backups } from '../../backup/backups.ts';
+import { BACKUP_READ_BYTES_MAX, BACKUP_READ_RANGES_MAX } from '../requests/limits.ts';
+import { readBody } from '../messages/message-json.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 export const readRequest = structure({
   node: v.string(),

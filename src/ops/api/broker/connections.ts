@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import type { Connections } from '../../connections.js';
-import { readBody, wholeInQuery } from '../messages/message-json.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { Connections } from '../../connections.ts';
+import { readBody, wholeInQuery } from '../messages/message-json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 /** Most connections in one response. */
 const CONNECTIONS_PER_ANSWER_MAX = 1000;

@@ -1,8 +1,8 @@
-import type { Log } from '../../../base/log.js';
-import type { Address } from '../../../connectors/kit/connector.js';
-import type { ProbeResult, Readiness } from '../../health.js';
-import type { Metrics } from '../../metrics.js';
-import type { Json } from '../responses/json.js';
+import type { Log } from '../../../base/log.ts';
+import type { Address } from '../../../connectors/kit/connector.ts';
+import type { ProbeResult, Readiness } from '../../health.ts';
+import type { Metrics } from '../../metrics.ts';
+import type { Json } from '../responses/json.ts';
 
 export interface ProbeOptions {
   readonly metrics: Pick<Metrics, 'contentType' | 'render'>;

@@ -1,6 +1,6 @@
-import type { CatalogEntry, ProtocolCatalog } from '../../protocols.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { CatalogEntry, ProtocolCatalog } from '../../protocols.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 type ProtocolsJson = Json<'Protocols'>;
 

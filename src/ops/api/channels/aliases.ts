@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import type { ApiClients } from '../requests/clients.js';
-import { structure } from '../../../input/schemas/shapes.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { setAlias } from '../../set-alias.js';
-import { readBody } from '../messages/message-json.js';
-import type { ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { ApiClients } from '../requests/clients.ts';
+import { structure } from '../../../input/schemas/shapes.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { setAlias } from '../../set-alias.ts';
+import { readBody } from '../messages/message-json.ts';
+import type { ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 export const newAlias = structure({ alias: v.string(), channel: v.string() });
 

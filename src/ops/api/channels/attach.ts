@@ -2,18 +2,18 @@
 import type { Socket } from 'node:net';
 import * as v from 'valibot';
 import { WebSocketServer, type WebSocket } from 'ws';
-import { oneOf } from '../../../input/schemas/shapes.js';
-import { BrokerError } from '../../../core/errors.js';
-import { isUpgrade } from '../../../transport/api/upgrades.js';
-import { measureOutput } from '../../../transport/net/socket-memory.js';
-import type { WatchOutput } from '../../watch/watch-stream.js';
-import { readBody } from '../messages/message-json.js';
-import type { ApiClients } from '../requests/clients.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { ATTACH_PATH } from '../security/browser-guard.js';
-import { startWatch, watchQuery, type WatchParts } from './watch.js';
-import { eventsOf, joinScope } from '../../../transport/net/connection-scope.js';
+import { oneOf } from '../../../input/schemas/shapes.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { isUpgrade } from '../../../transport/api/upgrades.ts';
+import { measureOutput } from '../../../transport/net/socket-memory.ts';
+import type { WatchOutput } from '../../watch/watch-stream.ts';
+import { readBody } from '../messages/message-json.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { ATTACH_PATH } from '../security/browser-guard.ts';
+import { startWatch, watchQuery, type WatchParts } from './watch.ts';
+import { eventsOf, joinScope } from '../../../transport/net/connection-scope.ts';
 
 /** By KubeMQ's name. */
 const KINDS = {

@@ -1,15 +1,15 @@
 import * as v from 'valibot';
-import type { IdSource } from '../../../base/ids.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { oneOf } from '../../../input/schemas/shapes.js';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import type { StateQueueTest } from '../../../core/queue-stats-types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { newMessages, outgoing, readBody } from '../messages/message-json.js';
-import { MESSAGES_BYTES_MAX } from '../requests/limits.js';
-import { rejectTopicOptions } from './topics.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { oneOf } from '../../../input/schemas/shapes.ts';
+import { channelName, type ChannelName } from '../../../core/channel-name.ts';
+import type { StateQueueTest } from '../../../core/queue-stats-types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { newMessages, outgoing, readBody } from '../messages/message-json.ts';
+import { MESSAGES_BYTES_MAX } from '../requests/limits.ts';
+import { rejectTopicOptions } from './topics.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 /** Most channels in one response. */
 const CHANNELS_PER_ANSWER_MAX = 5000;

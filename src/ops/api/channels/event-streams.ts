@@ -1,17 +1,17 @@
 import type { FastifyRequest } from 'fastify';
 import type { ServerResponse } from 'node:http';
 import * as v from 'valibot';
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { LiveMessage, LiveSink, LiveSubscription, LiveTraffic } from '../../../core/live/types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { DECODE_QUERY, decodeLive, requestedDecoders } from '../messages/decoding.js';
-import { messageJson, readBody } from '../messages/message-json.js';
-import type { ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LiveMessage, LiveSink, LiveSubscription, LiveTraffic } from '../../../core/live/types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { DECODE_QUERY, decodeLive, requestedDecoders } from '../messages/decoding.ts';
+import { messageJson, readBody } from '../messages/message-json.ts';
+import type { ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** The interval of the empty lines that show a client that an idle stream is still open. */
 export const EVENTS_BEAT_MS = 10_000;

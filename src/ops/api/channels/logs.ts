@@ -1,14 +1,14 @@
 import * as v from 'valibot';
-import { sendTargetOf, unheardWarning } from '../../messages/implicit-topics.js';
-import type { ResourceService } from '../../resources/resource-service.js';
-import { probeFor, runWhereServed } from '../messages/publish.js';
-import type { Clock } from '../../../base/clock.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { LogEvent, LogStats } from '../../../core/log-types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.js';
+import { sendTargetOf, unheardWarning } from '../../messages/implicit-topics.ts';
+import type { ResourceService } from '../../resources/resource-service.ts';
+import { probeFor, runWhereServed } from '../messages/publish.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LogEvent, LogStats } from '../../../core/log-types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.ts';
 import {
   messageJson,
   newMessages,
@@ -16,15 +16,15 @@ import {
   prefixQuery,
   readBody,
   wholeInQuery,
-} from '../messages/message-json.js';
-import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.js';
-import { Resources, withWarnings, type ResourceSource } from '../resources/resources.js';
-import { isForTopic, rejectTopicOptions, sendToTopic } from './topics.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { PUBLISH } from '../security/rights.js';
-import { requireWholeLog } from '../../../connectors/kit/whole-logs.js';
+} from '../messages/message-json.ts';
+import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.ts';
+import { Resources, withWarnings, type ResourceSource } from '../resources/resources.ts';
+import { isForTopic, rejectTopicOptions, sendToTopic } from './topics.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { PUBLISH } from '../security/rights.ts';
+import { requireWholeLog } from '../../../connectors/kit/whole-logs.ts';
 
 /** Most logs and most events in one response. */
 const LOGS_PER_ANSWER_MAX = 1000;

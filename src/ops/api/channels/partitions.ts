@@ -1,18 +1,18 @@
 // The routes of topics with partitions and of their readers. They run on the node that receives them.
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { oneOf, structure, whole } from '../../../input/schemas/shapes.js';
-import { filterShape } from '../../messages/filter.js';
-import { readRecords, waitForRecords } from '../../records/read-records.js';
-import { resetOffsets } from '../../records/reset-offsets.js';
-import { partitionedTopic } from '../../records/topic.js';
-import type { ResourceKey } from '../../resources/types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { WAIT_MS_MAX } from '../requests/limits.js';
-import { readBody } from '../messages/message-json.js';
-import { Resources, type ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import { oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
+import { filterShape } from '../../messages/filter.ts';
+import { readRecords, waitForRecords } from '../../records/read-records.ts';
+import { resetOffsets } from '../../records/reset-offsets.ts';
+import { partitionedTopic } from '../../records/topic.ts';
+import type { ResourceKey } from '../../resources/types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { WAIT_MS_MAX } from '../requests/limits.ts';
+import { readBody } from '../messages/message-json.ts';
+import { Resources, type ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 /** Most records in one response. */
 const RECORDS_PER_ANSWER_MAX = 1000;

@@ -1,13 +1,13 @@
 /** The lists of channels that KubeMQ's command-line tools read. */
-import { inSlices } from '../../../base/slices.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { TooLarge } from '../../../core/errors.js';
-import type { Clock } from '../../../base/clock.js';
-import type { ApiClients } from '../requests/clients.js';
-import type { ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { TooLarge } from '../../../core/errors.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import type { ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 /** The response has no pages, so a longer list is refused and not cut. */
 const STATS_CHANNELS_MAX = 50_000;

@@ -1,18 +1,18 @@
-import { attributeTags, textAttributes } from '../../../connectors/kit/portable/message.js';
-import type { PublishCall } from '../../messages/publish.js';
-import { cannotPublish, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
+import { attributeTags, textAttributes } from '../../../connectors/kit/portable/message.ts';
+import type { PublishCall } from '../../messages/publish.ts';
+import { cannotPublish, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
 import type {
   AdminMessage,
   PublishRequest,
   PublishResult,
   Resource,
-} from '../../../connectors/kit/resources/resources.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { BrokerError } from '../../../core/errors.js';
-import { NO_TAGS } from '../../../core/message.js';
-import { vanishedWarning, wouldVanish } from '../../messages/reach.js';
-import { outgoing, type NewMessage } from '../messages/message-json.js';
-import type { Json } from '../responses/json.js';
+} from '../../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { NO_TAGS } from '../../../core/message.ts';
+import { vanishedWarning, wouldVanish } from '../../messages/reach.ts';
+import { outgoing, type NewMessage } from '../messages/message-json.ts';
+import type { Json } from '../responses/json.ts';
 
 /** The publishing client, and the resource manager that it publishes through. */
 export interface Sender {

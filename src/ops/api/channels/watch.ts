@@ -1,17 +1,17 @@
 import type { ServerResponse } from 'node:http';
 import * as v from 'valibot';
-import type { IdSource } from '../../../base/ids.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { CHANNEL_NAME_BYTES_MAX } from '../../../core/channel-name.js';
-import { checkPattern } from '../../watch/names.js';
-import { WatchStream, type WatchOutput } from '../../watch/watch-stream.js';
-import type { Watches } from '../../watch/watches.js';
-import type { ApiClients } from '../requests/clients.js';
-import type { EventStreams } from './event-streams.js';
-import { readBody } from '../messages/message-json.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import type { IdSource } from '../../../base/ids.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { CHANNEL_NAME_BYTES_MAX } from '../../../core/channel-name.ts';
+import { checkPattern } from '../../watch/names.ts';
+import { WatchStream, type WatchOutput } from '../../watch/watch-stream.ts';
+import type { Watches } from '../../watch/watches.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import type { EventStreams } from './event-streams.ts';
+import { readBody } from '../messages/message-json.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 export const watchQuery = v.object({
   channel: v.pipe(

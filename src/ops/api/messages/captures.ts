@@ -1,11 +1,11 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import type { Capture, Captures } from '../../../connectors/kit/resources/captures.js';
-import type { Connector } from '../../../connectors/kit/connector.js';
-import type { ApiClients } from '../requests/clients.js';
-import { readBody } from './message-json.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { Capture, Captures } from '../../../connectors/kit/resources/captures.ts';
+import type { Connector } from '../../../connectors/kit/connector.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { readBody } from './message-json.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 const once = v.optional(v.string('may be given only once'));
 export const captureQuery = v.strictObject(

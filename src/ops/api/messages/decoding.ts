@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { oneOf } from '../../../input/schemas/shapes.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { StoredMessage, Tags } from '../../../core/message.js';
-import { DECODING_LIMITS } from '../../messages/decode/decode-body.js';
-import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.js';
-import { runWaiting } from '../../messages/decode/waiting-steps.js';
-import type { ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { oneOf } from '../../../input/schemas/shapes.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { StoredMessage, Tags } from '../../../core/message.ts';
+import { DECODING_LIMITS } from '../../messages/decode/decode-body.ts';
+import { decodeAll, decodedJson, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.ts';
+import { runWaiting } from '../../messages/decode/waiting-steps.ts';
+import type { ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
 
 /** A live event is decoded while it is being published, so only its beginning is. */
 const LIVE_BYTES_MAX = 64 * 1024;

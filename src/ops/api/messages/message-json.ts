@@ -1,11 +1,11 @@
 import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
-import { readShape } from '../../../input/schemas/read.js';
-import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { OutgoingMessage, StoredMessage } from '../../../core/message.js';
-import type { Json } from '../responses/json.js';
+import { readShape } from '../../../input/schemas/read.ts';
+import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage, StoredMessage } from '../../../core/message.ts';
+import type { Json } from '../responses/json.ts';
 
 /** The fields that queued messages, log events and live events share. */
 export function messageJson(

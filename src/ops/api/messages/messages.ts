@@ -1,31 +1,31 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import type { IdSource } from '../../../base/ids.js';
-import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
-import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { decodeAll, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.js';
-import { filterShape } from '../../messages/filter.js';
-import { QueueReader, type ReadMessage } from '../../messages/queue-reader.js';
-import { deleteMessages, redriveMessages, type TakeResult } from '../../messages/redrive.js';
-import { cursorShape, refShape, refText } from '../../messages/refs.js';
-import { shownJson } from '../../messages/shown-json.js';
-import type { ApiClients } from '../requests/clients.js';
-import { MESSAGES_BYTES_MAX } from '../requests/limits.js';
+import type { IdSource } from '../../../base/ids.ts';
+import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { decodeAll, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.ts';
+import { filterShape } from '../../messages/filter.ts';
+import { QueueReader, type ReadMessage } from '../../messages/queue-reader.ts';
+import { deleteMessages, redriveMessages, type TakeResult } from '../../messages/redrive.ts';
+import { cursorShape, refShape, refText } from '../../messages/refs.ts';
+import { shownJson } from '../../messages/shown-json.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { MESSAGES_BYTES_MAX } from '../requests/limits.ts';
 import {
   bodyEncoding,
   bodyBytesOf,
   MESSAGES_PER_REQUEST_MAX,
   readBody,
   wholeInQuery,
-} from './message-json.js';
-import { Resources, type ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { MOVE } from '../security/rights.js';
-import { existingQueue } from '../queues/existing-queue.js';
+} from './message-json.ts';
+import { Resources, type ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { MOVE } from '../security/rights.ts';
+import { existingQueue } from '../queues/existing-queue.ts';
 
 const PAGE_MESSAGES = 50;
 

@@ -1,19 +1,19 @@
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import type { Json } from '../responses/json.js';
-import type { Probe } from '../../messages/implicit-topics.js';
-import { filledText, structure, tableOf, whole } from '../../../input/schemas/shapes.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import { canPublishHere, probeOf, runPublish, type PublishCall } from '../../messages/publish.js';
-import type { ResourceService } from '../../resources/resource-service.js';
-import type { ResourceKey } from '../../resources/types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { MESSAGES_BYTES_MAX } from '../requests/limits.js';
-import { bodyBytesOf, bodyEncoding, readBody } from './message-json.js';
-import { Resources, type ResourceSource } from '../resources/resources.js';
-import type { Routes } from '../security/declared-routes.js';
+import type { Json } from '../responses/json.ts';
+import type { Probe } from '../../messages/implicit-topics.ts';
+import { filledText, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { canPublishHere, probeOf, runPublish, type PublishCall } from '../../messages/publish.ts';
+import type { ResourceService } from '../../resources/resource-service.ts';
+import type { ResourceKey } from '../../resources/types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { MESSAGES_BYTES_MAX } from '../requests/limits.ts';
+import { bodyBytesOf, bodyEncoding, readBody } from './message-json.ts';
+import { Resources, type ResourceSource } from '../resources/resources.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 const savedFields = structure({
   protocol: v.optional(v.string()),

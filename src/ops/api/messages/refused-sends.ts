@@ -1,15 +1,15 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { keysOf, type KnownNames } from '../../../connectors/kit/refusals/nearest-name.js';
-import { RefusedSends, type RefusedSend } from '../../../connectors/kit/refusals/refused-sends.js';
-import type { RefusedSendsParts } from '../../../connectors/kit/refusals/refused-sends.js';
-import { isVisible, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import { channelNameProblem, type ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import type { ApiClients } from '../requests/clients.js';
-import type { ResourceSource } from '../resources/resources.js';
+import { keysOf, type KnownNames } from '../../../connectors/kit/refusals/nearest-name.ts';
+import { RefusedSends, type RefusedSend } from '../../../connectors/kit/refusals/refused-sends.ts';
+import type { RefusedSendsParts } from '../../../connectors/kit/refusals/refused-sends.ts';
+import { isVisible, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import { channelNameProblem, type ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import type { ResourceSource } from '../resources/resources.ts';
 
 /** The POST routes that send, each with the kind of its channel unless a resource has that channel. */
 const SEND_ROUTES: ReadonlyMap<string, ResourceKind> = new Map([

@@ -1,12 +1,12 @@
-import { labelOf } from '../../../connectors/kit/resources/resource-manager.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Resources } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import { isInUse } from '../../../core/queue-state.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { DELETE_QUEUE } from '../security/rights.js';
+import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Resources } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import { isInUse } from '../../../core/queue-state.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { DELETE_QUEUE } from '../security/rights.ts';
 
 /**
  * Deletes a queue that no connector manages. Throws `invalid-argument` for a queue that cannot be deleted this way, and

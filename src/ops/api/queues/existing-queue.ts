@@ -1,7 +1,7 @@
 import type { FastifyRequest } from 'fastify';
-import { channelName, type ChannelName } from '../../../core/channel-name.js';
-import type { ApiClients } from '../requests/clients.js';
-import { Resources, type ResourceSource } from '../resources/resources.js';
+import { channelName, type ChannelName } from '../../../core/channel-name.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { Resources, type ResourceSource } from '../resources/resources.ts';
 
 /** Throws `not-found`, so that a misspelled name is not taken for an empty queue. Refreshes the queue's counts. */
 export async function existingQueue(

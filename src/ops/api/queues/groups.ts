@@ -1,16 +1,16 @@
 import * as v from 'valibot';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { BrokerError } from '../../../core/errors.js';
-import { GROUPS_LISTED_MAX } from '../../../core/group-types.js';
-import type { NamedConsumer } from '../../../core/waiting-types.js';
-import type { MessageGroups } from '../../groups/message-groups.js';
-import { visibleConnection } from '../../trace/waiting.js';
-import { readBody, wholeInQuery } from '../messages/message-json.js';
-import type { ApiClients } from '../requests/clients.js';
-import type { ResourceSource } from '../resources/resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { existingQueue } from './existing-queue.js';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { GROUPS_LISTED_MAX } from '../../../core/group-types.ts';
+import type { NamedConsumer } from '../../../core/waiting-types.ts';
+import type { MessageGroups } from '../../groups/message-groups.ts';
+import { visibleConnection } from '../../trace/waiting.ts';
+import { readBody, wholeInQuery } from '../messages/message-json.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import type { ResourceSource } from '../resources/resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { existingQueue } from './existing-queue.ts';
 
 export const groupsQuery = v.object({
   search: v.optional(v.string('may be given only once'), ''),

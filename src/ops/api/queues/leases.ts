@@ -1,13 +1,13 @@
 import * as v from 'valibot';
-import { filledList, oneOf, structure, whole } from '../../../input/schemas/shapes.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { LeaseToken, Settlement } from '../../../core/queue-types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { MESSAGES_PER_REQUEST_MAX, readBody } from '../messages/message-json.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
-import { requeue } from '../../../core/lease-ends.js';
+import { filledList, oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { LeaseToken, Settlement } from '../../../core/queue-types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { MESSAGES_PER_REQUEST_MAX, readBody } from '../messages/message-json.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** Longest lease, which is SQS's longest visibility timeout. */
 const LEASE_MS_MAX = 12 * 60 * 60 * 1000;

@@ -1,23 +1,23 @@
-import { labelOf, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
+import { labelOf, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
 import type {
   AdminMessage,
   PublishRequest,
   PublishResult,
   Resource,
-} from '../../../connectors/kit/resources/resources.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery } from '../../../core/queue-types.js';
-import { moveConverter, type MoveConverter } from '../../messages/moved-message.js';
-import { VANISH_CAUSES, wouldVanish } from '../../messages/reach.js';
-import { givenPriorityOf } from '../../messages/sender-format.js';
-import { noRoomText, roomForMove } from '../../../connectors/kit/delivery/room.js';
-import { ANSWER_BYTES_MAX } from '../requests/limits.js';
-import type { Sender } from '../channels/topics.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { MOVE } from '../security/rights.js';
-import { requeue } from '../../../core/lease-ends.js';
+} from '../../../connectors/kit/resources/resources.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery } from '../../../core/queue-types.ts';
+import { moveConverter, type MoveConverter } from '../../messages/moved-message.ts';
+import { VANISH_CAUSES, wouldVanish } from '../../messages/reach.ts';
+import { givenPriorityOf } from '../../messages/sender-format.ts';
+import { noRoomText, roomForMove } from '../../../connectors/kit/delivery/room.ts';
+import { ANSWER_BYTES_MAX } from '../requests/limits.ts';
+import type { Sender } from '../channels/topics.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { MOVE } from '../security/rights.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** Most messages that one request moves to a topic, which a crash can repeat. */
 const TOPIC_MOVE_MESSAGES_MAX = 100;

@@ -1,21 +1,21 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { createStandIn, sendTargetOf, unheardWarning } from '../../messages/implicit-topics.js';
-import type { ResourceService } from '../../resources/resource-service.js';
-import { probeFor, runWhereServed } from '../messages/publish.js';
-import { labelOf } from '../../../connectors/kit/resources/resource-manager.js';
-import { oneOf, structure, whole } from '../../../input/schemas/shapes.js';
-import { channelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { Delivery, DispatchMode } from '../../../core/queue-types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.js';
-import { deleteQueue } from './delete-queue.js';
-import { leaseMs, receiptOf, settleRoute } from './leases.js';
-import { holderOf } from '../../../base/memory/holder.js';
-import { mapInSteps, runInSlices } from '../../../base/slices.js';
-import { connectionOf } from '../../../transport/net/consumer-connection.js';
-import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.js';
+import { createStandIn, sendTargetOf, unheardWarning } from '../../messages/implicit-topics.ts';
+import type { ResourceService } from '../../resources/resource-service.ts';
+import { probeFor, runWhereServed } from '../messages/publish.ts';
+import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
+import { oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { Delivery, DispatchMode } from '../../../core/queue-types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.ts';
+import { deleteQueue } from './delete-queue.ts';
+import { leaseMs, receiptOf, settleRoute } from './leases.ts';
+import { holderOf } from '../../../base/memory/holder.ts';
+import { mapInSteps, runInSlices } from '../../../base/slices.ts';
+import { connectionOf } from '../../../transport/net/consumer-connection.ts';
+import { ANSWER_BYTES_MAX, MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.ts';
 import {
   messageJson,
   MESSAGES_PER_REQUEST_MAX,
@@ -24,18 +24,18 @@ import {
   prefixQuery,
   readBody,
   wholeInQuery,
-} from '../messages/message-json.js';
-import { moveToQueue, moveToTopic } from './move.js';
-import { Resources, withWarnings, type ResourceSource } from '../resources/resources.js';
-import { rejectTopicOptions, sendToTopic } from '../channels/topics.js';
-import type { Json } from '../responses/json.js';
-import { blockedAmong } from '../../messages/blocked.js';
-import type { QueueStats } from '../../../core/queue-stats-types.js';
-import type { Routes } from '../security/declared-routes.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { PUBLISH } from '../security/rights.js';
-import { existingQueue } from './existing-queue.js';
-import { requeue } from '../../../core/lease-ends.js';
+} from '../messages/message-json.ts';
+import { moveToQueue, moveToTopic } from './move.ts';
+import { Resources, withWarnings, type ResourceSource } from '../resources/resources.ts';
+import { rejectTopicOptions, sendToTopic } from '../channels/topics.ts';
+import type { Json } from '../responses/json.ts';
+import { blockedAmong } from '../../messages/blocked.ts';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { PUBLISH } from '../security/rights.ts';
+import { existingQueue } from './existing-queue.ts';
+import { requeue } from '../../../core/lease-ends.ts';
 
 /** Most queues in one response. */
 export const QUEUES_PER_ANSWER_MAX = 1000;

@@ -1,11 +1,11 @@
 import type { FastifyInstance, FastifyRequest } from 'fastify';
-import { peerNameOf, type TlsSource } from '../../../transport/net/tls-gate.js';
-import { ANONYMOUS, clientIdOf, watchShown, type Identity } from '../../../connectors/kit/access/identity.js';
-import type { Client, Gatekeeper } from '../../../core/access/gatekeeper.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { BrokerError } from '../../../core/errors.js';
-import { whileConnected } from './connected.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
+import { peerNameOf, type TlsSource } from '../../../transport/net/tls-gate.ts';
+import { ANONYMOUS, clientIdOf, watchShown, type Identity } from '../../../connectors/kit/access/identity.ts';
+import type { Client, Gatekeeper } from '../../../core/access/gatekeeper.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { BrokerError } from '../../../core/errors.ts';
+import { whileConnected } from './connected.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
 
 export interface ApiAccess {
   readonly gate: Gatekeeper;

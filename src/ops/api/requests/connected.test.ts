@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
-import { whileConnected } from './connected.js';
+import { whileConnected } from './connected.ts';
 
 it('tells of a client that is gone, and leaves nothing on the socket of one that stays', async () => {
   const socket = new EventEmitter();

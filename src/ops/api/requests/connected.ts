@@ -1,5 +1,5 @@
 import type { EventEmitter } from 'node:events';
-import { eventsOf } from '../../../transport/net/connection-scope.js';
+import { eventsOf } from '../../../transport/net/connection-scope.ts';
 
 /** Runs `work`, and `gone` when the client's socket closes before its end. The socket may serve many requests: nothing stays on it. */
 export async function whileConnected<T>(

@@ -1,4 +1,4 @@
-import type { ErrorKind } from '../../../core/errors.js';
+import type { ErrorKind } from '../../../core/errors.ts';
 
 /** HTTP status of each kind of error on the admin API. */
 export const HTTP_STATUS: Readonly<Record<ErrorKind, number>> = {

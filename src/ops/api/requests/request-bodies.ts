@@ -1,9 +1,9 @@
 import type { FastifyInstance } from 'fastify';
-import { keepingNumbers } from '../../../base/exact-json.js';
-import type { BodyBudget } from '../../../base/body-budget.js';
-import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.js';
-import { countRequestBodies } from '../../../transport/api/body-budget.js';
-import { BrokerError } from '../../../core/errors.js';
+import { keepingNumbers } from '../../../base/exact-json.ts';
+import type { BodyBudget } from '../../../base/body-budget.ts';
+import { jsonLimitProblem, type JsonLimits } from '../../../base/json-limits.ts';
+import { countRequestBodies } from '../../../transport/api/body-budget.ts';
+import { BrokerError } from '../../../core/errors.ts';
 
 /** The largest request has 1,000 messages with their tags. */
 const JSON_LIMITS: JsonLimits = { valuesMax: 110_000, containersMax: 10_000, itemsMax: 10_000 };

@@ -1,19 +1,19 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { showsChannel } from '../../../connectors/kit/resources/resource-manager.js';
-import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.js';
-import type { ClusterHistory } from '../../history/cluster-history.js';
-import { problemListOf } from '../../problems/list.js';
-import type { ResourceService } from '../../resources/resource-service.js';
-import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../../resources/types.js';
-import type { ApiClients } from '../requests/clients.js';
-import { readBody, wholeInQuery } from '../messages/message-json.js';
-import { Resources, type ResourceSource } from './resources.js';
-import type { Json } from '../responses/json.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
-import type { Routes } from '../security/declared-routes.js';
-import { requireNeeds } from '../../../connectors/kit/access/declarations.js';
-import { administrator } from '../../../connectors/kit/access/administrator.js';
+import { showsChannel } from '../../../connectors/kit/resources/resource-manager.ts';
+import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.ts';
+import type { ClusterHistory } from '../../history/cluster-history.ts';
+import { problemListOf } from '../../problems/list.ts';
+import type { ResourceService } from '../../resources/resource-service.ts';
+import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../../resources/types.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { readBody, wholeInQuery } from '../messages/message-json.ts';
+import { Resources, type ResourceSource } from './resources.ts';
+import type { Json } from '../responses/json.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import type { Routes } from '../security/declared-routes.ts';
+import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
+import { administrator } from '../../../connectors/kit/access/administrator.ts';
 
 /** Most resources in one response. */
 const RESOURCES_PER_ANSWER_MAX = 1000;

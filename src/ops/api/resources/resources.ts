@@ -1,14 +1,14 @@
 import { distance } from 'fastest-levenshtein';
-import { notAQueue, type ChannelPrefix } from '../../../connectors/kit/channel-prefixes.js';
-import { isVisible, labelOf, ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
-import { isNativeKind } from '../../../connectors/kit/resources/resource-kinds.js';
-import type { Resource } from '../../../connectors/kit/resources/resources.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import type { Broker } from '../../../core/broker-api.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { BrokerError } from '../../../core/errors.js';
-import type { StateQueueTest } from '../../../core/queue-stats-types.js';
-import type { ProtocolCatalog } from '../../protocols.js';
+import { notAQueue, type ChannelPrefix } from '../../../connectors/kit/channel-prefixes.ts';
+import { isVisible, labelOf, ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
+import { isNativeKind } from '../../../connectors/kit/resources/resource-kinds.ts';
+import type { Resource } from '../../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { StateQueueTest } from '../../../core/queue-stats-types.ts';
+import type { ProtocolCatalog } from '../../protocols.ts';
 
 /** A name is suggested when it is at most this many edits away, and the edits change at most half of what follows the prefix. */
 const SUGGESTION_EDITS_MAX = 3;

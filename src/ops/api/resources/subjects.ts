@@ -1,12 +1,12 @@
 // The subjects of the schema registry. These routes only read, on the node that receives them.
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import { inSlices } from '../../../base/slices.js';
-import type { ApiClients } from '../requests/clients.js';
-import { readBody, wholeInQuery } from '../messages/message-json.js';
-import { Resources, type ResourceSource } from './resources.js';
-import type { Json } from '../responses/json.js';
-import type { Routes } from '../security/declared-routes.js';
+import { inSlices } from '../../../base/slices.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { readBody, wholeInQuery } from '../messages/message-json.ts';
+import { Resources, type ResourceSource } from './resources.ts';
+import type { Json } from '../responses/json.ts';
+import type { Routes } from '../security/declared-routes.ts';
 
 /** Most subjects in one response. */
 const SUBJECTS_PER_ANSWER_MAX = 1000;

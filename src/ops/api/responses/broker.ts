@@ -12,9 +12,9 @@ import {
   text,
   time,
   WARNINGS,
-} from './fields.js';
-import { Receiver } from './waiting.js';
-import { PAUSE_REASONS } from '../../../transport/net/connection-input.js';
+} from './fields.ts';
+import { Receiver } from './waiting.ts';
+import { PAUSE_REASONS } from '../../../transport/net/connection-input.ts';
 
 export const Error = object({
   error: text(

@@ -13,9 +13,9 @@ import {
   text,
   time,
   WARNINGS,
-} from './fields.js';
-import { DecodedBody } from './messages.js';
-import { WaitReason } from './waiting.js';
+} from './fields.ts';
+import { DecodedBody } from './messages.ts';
+import { WaitReason } from './waiting.ts';
 
 export const RemovedMessages = object(MESSAGE_COUNTS, 'The numbers of messages that were removed.');
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { choice, integer, list, MESSAGE_COUNTS, number, object, text, time } from './fields.js';
-import { ConsumerConnection } from './waiting.js';
+import { choice, integer, list, MESSAGE_COUNTS, number, object, text, time } from './fields.ts';
+import { ConsumerConnection } from './waiting.ts';
 
 const HOLDER = {
   consumer: v.optional(text('As in traces. Absent if the queue does not know it.')),

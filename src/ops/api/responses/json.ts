@@ -1,5 +1,5 @@
 import type * as v from 'valibot';
-import type * as schemas from './schemas.js';
+import type * as schemas from './schemas.ts';
 
 export type ResponseName = keyof typeof schemas;
 

@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import { MESSAGE_STATES } from '../../../core/browse-types.js';
-import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
-import { WaitReason } from './waiting.js';
+import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.ts';
+import { WaitReason } from './waiting.ts';
 
 export const DecodedKey = object(
   {

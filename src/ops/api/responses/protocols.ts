@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { boolean, choice, list, map, object, text } from './fields.js';
+import { boolean, choice, list, map, object, text } from './fields.ts';
 
 const sendOption = object({
   field: choice(['groupId', 'deduplicationId', 'routingKey', 'delayMs']),

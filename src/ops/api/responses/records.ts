@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.js';
-import { DecodedBody } from './messages.js';
+import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.ts';
+import { DecodedBody } from './messages.ts';
 
 const ENCODING = choice(['text', 'base64'], '`base64` when the bytes are not valid UTF-8.');
 

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { RemovedMessages } from './channels.js';
+import { RemovedMessages } from './channels.ts';
 import {
   anyObject,
   BODY,
@@ -13,8 +13,8 @@ import {
   object,
   text,
   time,
-} from './fields.js';
-import { ConsumerConnection, Receiver } from './waiting.js';
+} from './fields.ts';
+import { ConsumerConnection, Receiver } from './waiting.ts';
 
 const ROLE = choice(
   ['queue', 'topic', 'route', 'reader'],

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { AUDIT_TYPES } from '../../security/audit.js';
-import { boolean, choice, integer, list, map, object, text, time } from './fields.js';
+import { AUDIT_TYPES } from '../../security/audit.ts';
+import { boolean, choice, integer, list, map, object, text, time } from './fields.ts';
 
 export const User = object({
   name: text(),

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { boolean, integer, object, text } from './fields.js';
+import { boolean, integer, object, text } from './fields.ts';
 
 /** The field names are KubeMQ's. */
 export const ChannelStatsList = object({

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { choice, integer, list, object, text } from './fields.js';
+import { choice, integer, list, object, text } from './fields.ts';
 
 const OF_SUBJECT = {
   name: text(),

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.js';
-import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.js';
-import { DecodedKey } from './messages.js';
-import { MessageEvent, Trace } from './traces.js';
+import { FAULT_KINDS, FAULT_OPERATIONS } from '../../../core/ports/faults.ts';
+import { anyObject, choice, integer, list, map, number, object, text, time } from './fields.ts';
+import { DecodedKey } from './messages.ts';
+import { MessageEvent, Trace } from './traces.ts';
 
 const warnings = v.optional(list(text(), 'What strict mode would have refused.'));
 

@@ -1,8 +1,8 @@
 import * as v from 'valibot';
-import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.js';
-import { OUTCOMES } from '../../trace/search/outcome.js';
-import { boolean, choice, INSTANCE, integer, list, number, object, text, time, WARNINGS } from './fields.js';
-import { ConsumerConnection, Waiting } from './waiting.js';
+import { MESSAGE_EVENT_KINDS } from '../../../core/ports/observer.ts';
+import { OUTCOMES } from '../../trace/search/outcome.ts';
+import { boolean, choice, INSTANCE, integer, list, number, object, text, time, WARNINGS } from './fields.ts';
+import { ConsumerConnection, Waiting } from './waiting.ts';
 
 export const MessageEvent = object({
   event: choice(MESSAGE_EVENT_KINDS),

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { WAIT_CODES } from '../../../core/waiting-types.js';
-import { boolean, choice, INSTANCE, integer, object, text, time } from './fields.js';
+import { WAIT_CODES } from '../../../core/waiting-types.ts';
+import { boolean, choice, INSTANCE, integer, object, text, time } from './fields.ts';
 
 export const ConsumerConnection = object(
   {

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { BODY, boolean, choice, integer, map, number, object, text, time } from './fields.js';
-import { DecodedBody } from './messages.js';
+import { BODY, boolean, choice, integer, map, number, object, text, time } from './fields.ts';
+import { DecodedBody } from './messages.ts';
 
 export const WatchedMessage = object({
   at: time('When it arrived.'),

@@ -1,4 +1,4 @@
-import type { GetKind } from '../../../transport/browser-guard/guard.js';
+import type { GetKind } from '../../../transport/browser-guard/guard.ts';
 
 /** The API port's only WebSocket. */
 export const ATTACH_PATH = '/v1/stats/attach';

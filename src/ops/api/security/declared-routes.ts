@@ -6,9 +6,9 @@ import type {
   RouteShorthandOptions,
 } from 'fastify';
 import { unescape } from 'node:querystring';
-import { authorize, type Declaration } from '../../../connectors/kit/access/declarations.js';
-import type { ApiClients } from '../requests/clients.js';
-import { ADMIN_RIGHTS, type AdminCall } from './rights.js';
+import { authorize, type Declaration } from '../../../connectors/kit/access/declarations.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { ADMIN_RIGHTS, type AdminCall } from './rights.ts';
 
 type PathOf<Route, Start extends string> = Route extends `${Start}${infer Path}` ? Path : never;
 type Handler<Shape extends RouteGenericInterface> = (

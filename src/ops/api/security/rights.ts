@@ -1,5 +1,5 @@
 /** What each route of the admin API needs. An audit entry has the request's method and path, followed by its `detail`. */
-import { isObject } from '../../../base/json.js';
+import { isObject } from '../../../base/json.ts';
 import {
   FILTERED,
   ITEM_BY_ITEM,
@@ -10,11 +10,11 @@ import {
   type Need,
   type Needs,
   type Right,
-} from '../../../connectors/kit/access/declarations.js';
-import { toPublish } from '../../../connectors/kit/access/resource-needs.js';
-import type { ResourceKind } from '../../../core/access/resource.js';
-import { channelName } from '../../../core/channel-name.js';
-import { administrator } from '../../../connectors/kit/access/administrator.js';
+} from '../../../connectors/kit/access/declarations.ts';
+import { toPublish } from '../../../connectors/kit/access/resource-needs.ts';
+import type { ResourceKind } from '../../../core/access/resource.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { administrator } from '../../../connectors/kit/access/administrator.ts';
 
 /** A request that its handler has not validated yet. */
 export interface AdminCall {

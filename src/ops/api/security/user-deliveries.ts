@@ -1,10 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { pauseReason } from '../../../connectors/kit/delivery/run-as-user.js';
-import { isVisible, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../../connectors/kit/resources/resources.js';
-import { groupsOf, nameOf } from '../../../core/access/principal.js';
-import type { Json } from '../responses/json.js';
-import { clientOfOwner } from '../../../core/access/owner.js';
+import { pauseReason } from '../../../connectors/kit/delivery/run-as-user.ts';
+import { isVisible, type ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../../connectors/kit/resources/resources.ts';
+import { groupsOf, nameOf } from '../../../core/access/principal.ts';
+import type { Json } from '../responses/json.ts';
+import { clientOfOwner } from '../../../core/access/owner.ts';
 
 const RESOURCES_PER_TURN = 500;
 

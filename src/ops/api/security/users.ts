@@ -1,20 +1,20 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
-import type { Clock } from '../../../base/clock.js';
-import { originOfSocket } from '../../../transport/net/consumer-connection.js';
-import { structure, whole } from '../../../input/schemas/shapes.js';
-import { ACCESSES } from '../../../core/access/resource.js';
-import { BrokerError } from '../../../core/errors.js';
-import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../../config/users.js';
-import { formatRights } from '../../security/change-audit.js';
-import { UserStore } from '../../security/users/store.js';
-import type { IssuedSecret } from '../../security/users/verifier.js';
-import type { ApiClients } from '../requests/clients.js';
-import { readBody } from '../messages/message-json.js';
-import type { Json } from '../responses/json.js';
-import type { SecuritySource } from './security.js';
-import type { Routes } from './declared-routes.js';
-import { ownershipWarning } from './user-deliveries.js';
+import type { Clock } from '../../../base/clock.ts';
+import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import { structure, whole } from '../../../input/schemas/shapes.ts';
+import { ACCESSES } from '../../../core/access/resource.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../../config/users.ts';
+import { formatRights } from '../../security/change-audit.ts';
+import { UserStore } from '../../security/users/store.ts';
+import type { IssuedSecret } from '../../security/users/verifier.ts';
+import type { ApiClients } from '../requests/clients.ts';
+import { readBody } from '../messages/message-json.ts';
+import type { Json } from '../responses/json.ts';
+import type { SecuritySource } from './security.ts';
+import type { Routes } from './declared-routes.ts';
+import { ownershipWarning } from './user-deliveries.ts';
 
 const OVERLAP_SECONDS_MAX = 90 * 86_400;
 

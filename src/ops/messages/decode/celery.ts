@@ -1,7 +1,7 @@
-import { readBodyObject } from '../../../base/body-json.js';
-import { jsonLimitProblem } from '../../../base/json-limits.js';
-import { isObject } from '../../../base/json.js';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
+import { readBodyObject } from '../../../base/body-json.ts';
+import { jsonLimitProblem } from '../../../base/json-limits.ts';
+import { isObject } from '../../../base/json.ts';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
 
 /** No envelope has this many values. Other JSON that does would take long to parse. */
 const ENVELOPE_LIMITS = { valuesMax: 20_000, containersMax: 10_000 };

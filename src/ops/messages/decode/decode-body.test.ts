@@ -1,8 +1,8 @@
 import { gzipSync } from 'node:zlib';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { decodeBody, DECODING_LIMITS, type DecodedBody } from './decode-body.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { decodeBody, DECODING_LIMITS, type DecodedBody } from './decode-body.ts';
 
 /** No decoder waits for a schema here. */
 const decodeAtOnce = (...given: Parameters<typeof decodeBody>) =>

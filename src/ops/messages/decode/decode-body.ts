@@ -6,12 +6,12 @@ import {
   type DecoderResult,
   type DecodingProblem,
   type EncodedBody,
-} from '../../../connectors/kit/decoding/body-decoder.js';
-import type { MessageContent } from '../../../core/ports/observer.js';
-import { decodeCelery } from './celery.js';
-import { decodeByFieldNumber } from './field-numbers.js';
-import { decodeGzip } from './gzip.js';
-import { waitFor, type WaitingSteps } from './waiting-steps.js';
+} from '../../../connectors/kit/decoding/body-decoder.ts';
+import type { MessageContent } from '../../../core/ports/observer.ts';
+import { decodeCelery } from './celery.ts';
+import { decodeByFieldNumber } from './field-numbers.ts';
+import { decodeGzip } from './gzip.ts';
+import { waitFor, type WaitingSteps } from './waiting-steps.ts';
 
 export const DECODING_LIMITS = {
   /** A larger body is not decoded. */

@@ -1,8 +1,8 @@
 import { isUtf8 } from 'node:buffer';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import type { Json } from '../../api/responses/json.js';
-import { decodeBody, DECODING_LIMITS, type EncodedMessage } from './decode-body.js';
-import { runWaiting, type WaitingSteps } from './waiting-steps.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import type { Json } from '../../api/responses/json.ts';
+import { decodeBody, DECODING_LIMITS, type EncodedMessage } from './decode-body.ts';
+import { runWaiting, type WaitingSteps } from './waiting-steps.ts';
 
 /** A body in a list is cut to this size. */
 export const LISTED_BODY_BYTES_MAX = 4096;

@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { JsonWriter } from '../../../connectors/kit/decoding/json-writer.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { JsonWriter } from '../../../connectors/kit/decoding/json-writer.ts';
 import {
   unsignedOf,
   WIRE,
   wireFieldsOf,
   type WireField,
   type WireFields,
-} from '../../../connectors/kit/decoding/protobuf-fields.js';
+} from '../../../connectors/kit/decoding/protobuf-fields.ts';
 
 /** Bytes with a higher field number are more likely something else. */
 const FIELD_NUMBER_MAX = 10_000;

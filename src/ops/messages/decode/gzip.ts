@@ -1,5 +1,5 @@
 import { constants, gunzipSync } from 'node:zlib';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
 
 const MAGIC = Buffer.from([0x1f, 0x8b, 0x08]);
 const MAGIC_IN_BASE64 = Buffer.from(MAGIC.toString('base64'));

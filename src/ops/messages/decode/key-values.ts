@@ -1,8 +1,8 @@
 // Conditions on attributes reach a decoded key under the name `key`, and its fields as `key.customer.id`.
-import { runAtOnce } from '../../../base/slices.js';
-import { formatKey } from '../../../connectors/kit/decoding/body-decoder.js';
-import { findJsonValue } from '../../../base/json-scan.js';
-import type { DecodedKey } from './decode-body.js';
+import { runAtOnce } from '../../../base/slices.ts';
+import { formatKey } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { findJsonValue } from '../../../base/json-scan.ts';
+import type { DecodedKey } from './decode-body.ts';
 
 export function namesKey(name: string): boolean {
   return name === 'key' || name.startsWith('key.');

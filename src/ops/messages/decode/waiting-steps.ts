@@ -1,4 +1,4 @@
-import { Slice } from '../../../base/slices.js';
+import { Slice } from '../../../base/slices.ts';
 
 /** Like `Steps`, but a step may yield a promise, such as that of a schema which is being loaded. The next step waits for it. */
 export type WaitingSteps<T = void> = Generator<Promise<void> | void, T>;

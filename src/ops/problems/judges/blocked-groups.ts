@@ -1,5 +1,5 @@
-import type { GroupHead } from '../../../core/progress-types.js';
-import type { FactsByCode } from '../findings.js';
+import type { GroupHead } from '../../../core/progress-types.ts';
+import type { FactsByCode } from '../findings.ts';
 import {
   clientHolding,
   GAP_MS_MAX,
@@ -9,7 +9,7 @@ import {
   PATIENCE_MS,
   type QueueJudge,
   type QueueMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['group-blocked'];
 

@@ -1,6 +1,6 @@
-import type { AssignedPartition } from '../../../connectors/kit/resources/reader-samples.js';
-import type { FactsByCode } from '../findings.js';
-import { FAILING_DELIVERIES, Patience, type PartitionJudge, type PartitionMoment } from './judge.js';
+import type { AssignedPartition } from '../../../connectors/kit/resources/reader-samples.ts';
+import type { FactsByCode } from '../findings.ts';
+import { FAILING_DELIVERIES, Patience, type PartitionJudge, type PartitionMoment } from './judge.ts';
 
 type Facts = FactsByCode['partition-blocked'];
 

@@ -1,6 +1,6 @@
-import { IS_PROBLEM, type DropReason } from '../../../core/drop-reasons.js';
-import type { NotedDrop } from '../../../core/ports/setbacks.js';
-import type { FactsByCode } from '../findings.js';
+import { IS_PROBLEM, type DropReason } from '../../../core/drop-reasons.ts';
+import type { NotedDrop } from '../../../core/ports/setbacks.ts';
+import type { FactsByCode } from '../findings.ts';
 import {
   PATIENCE_MS,
   type NodeJudge,
@@ -12,7 +12,7 @@ import {
   type QueueMoment,
   type SubscriberJudge,
   type SubscriberMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['messages-dropped'];
 

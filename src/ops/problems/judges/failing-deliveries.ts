@@ -1,6 +1,6 @@
-import type { FailingTarget } from '../../../core/ports/setbacks.js';
-import type { FactsByCode } from '../findings.js';
-import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed } from './judge.js';
+import type { FailingTarget } from '../../../core/ports/setbacks.ts';
+import type { FactsByCode } from '../findings.ts';
+import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed } from './judge.ts';
 
 type Facts = FactsByCode['delivery-failing'];
 

@@ -1,5 +1,5 @@
-import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.js';
-import type { FactsByCode, Finding, Forecast } from '../findings.js';
+import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.ts';
+import type { FactsByCode, Finding, Forecast } from '../findings.ts';
 import {
   PATIENCE_MS,
   type PartitionJudge,
@@ -8,7 +8,7 @@ import {
   type QueueMoment,
   type SubscriberJudge,
   type SubscriberMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['falling-behind'];
 

@@ -1,21 +1,21 @@
-import type { AssignedPartition } from '../../../connectors/kit/resources/reader-samples.js';
-import type { LogEvent, LogStats } from '../../../core/log-types.js';
+import type { AssignedPartition } from '../../../connectors/kit/resources/reader-samples.ts';
+import type { LogEvent, LogStats } from '../../../core/log-types.ts';
 import {
   DELIVERIES_COUNTED_MAX,
   type QueueSample,
   type SampledMessage,
   type SubscriberSample,
-} from '../../../core/progress-types.js';
-import type { NamedConsumer } from '../../../core/waiting-types.js';
-import type { Finding, RefusalFacts } from '../findings.js';
-import type { ChannelName } from '../../../core/channel-name.js';
+} from '../../../core/progress-types.ts';
+import type { NamedConsumer } from '../../../core/waiting-types.ts';
+import type { Finding, RefusalFacts } from '../findings.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type {
   ClientFailure,
   FailingTarget,
   MemberFailure,
   NotedDrop,
   Place,
-} from '../../../core/ports/setbacks.js';
+} from '../../../core/ports/setbacks.ts';
 
 /** No stall is reported sooner. With the time between samples, that is still less than two minutes. */
 export const PATIENCE_MS = 90_000;

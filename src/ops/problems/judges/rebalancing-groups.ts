@@ -1,7 +1,7 @@
-import type { MemberFailure } from '../../../core/ports/setbacks.js';
-import type { FactsByCode } from '../findings.js';
-import type { NodeJudge, NodeMoment, Placed } from './judge.js';
-import { Recurrences } from './recurrences.js';
+import type { MemberFailure } from '../../../core/ports/setbacks.ts';
+import type { FactsByCode } from '../findings.ts';
+import type { NodeJudge, NodeMoment, Placed } from './judge.ts';
+import { Recurrences } from './recurrences.ts';
 
 type Facts = FactsByCode['group-rebalancing'];
 

@@ -1,7 +1,7 @@
-import type { ClientFailure } from '../../../core/ports/setbacks.js';
-import type { FactsByCode } from '../findings.js';
-import type { NodeJudge, NodeMoment, Placed } from './judge.js';
-import { Recurrences } from './recurrences.js';
+import type { ClientFailure } from '../../../core/ports/setbacks.ts';
+import type { FactsByCode } from '../findings.ts';
+import type { NodeJudge, NodeMoment, Placed } from './judge.ts';
+import { Recurrences } from './recurrences.ts';
 
 type Facts = FactsByCode['client-reconnecting'];
 

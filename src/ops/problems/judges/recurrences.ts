@@ -1,4 +1,4 @@
-import { GAP_MS_MAX, PATIENCE_MS } from './judge.js';
+import { GAP_MS_MAX, PATIENCE_MS } from './judge.ts';
 
 /** Most clients, or members, whose failures a node follows. Further ones are not noted. */
 const RECURRENCES_MAX = 10_000;

@@ -1,6 +1,6 @@
-import { DELIVERIES_COUNTED_MAX, type SampledMessage } from '../../../core/progress-types.js';
-import type { NamedConsumer } from '../../../core/waiting-types.js';
-import type { FactsByCode } from '../findings.js';
+import { DELIVERIES_COUNTED_MAX, type SampledMessage } from '../../../core/progress-types.ts';
+import type { NamedConsumer } from '../../../core/waiting-types.ts';
+import type { FactsByCode } from '../findings.ts';
 import {
   clientHolding,
   FAILING_DELIVERIES,
@@ -9,7 +9,7 @@ import {
   PATIENCE_MS,
   type QueueJudge,
   type QueueMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['redelivery-loop'];
 

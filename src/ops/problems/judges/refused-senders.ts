@@ -1,5 +1,5 @@
-import type { QueueSample } from '../../../core/progress-types.js';
-import type { FactsByCode, RefusalFacts } from '../findings.js';
+import type { QueueSample } from '../../../core/progress-types.ts';
+import type { FactsByCode, RefusalFacts } from '../findings.ts';
 import {
   GAP_MS_MAX,
   PATIENCE_MS,
@@ -8,7 +8,7 @@ import {
   type Placed,
   type QueueJudge,
   type QueueMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['senders-refused'];
 

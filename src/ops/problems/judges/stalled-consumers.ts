@@ -1,5 +1,5 @@
-import type { Holding } from '../../../core/progress-types.js';
-import type { FactsByCode } from '../findings.js';
+import type { Holding } from '../../../core/progress-types.ts';
+import type { FactsByCode } from '../findings.ts';
 import {
   clientHolding,
   GAP_MS_MAX,
@@ -8,7 +8,7 @@ import {
   PATIENCE_MS,
   type QueueJudge,
   type QueueMoment,
-} from './judge.js';
+} from './judge.ts';
 
 type Facts = FactsByCode['consumer-stalled'];
 

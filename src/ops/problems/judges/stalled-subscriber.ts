@@ -1,5 +1,5 @@
-import type { FactsByCode } from '../findings.js';
-import { GAP_MS_MAX, Patience, type SubscriberJudge, type SubscriberMoment } from './judge.js';
+import type { FactsByCode } from '../findings.ts';
+import { GAP_MS_MAX, Patience, type SubscriberJudge, type SubscriberMoment } from './judge.ts';
 
 type Facts = FactsByCode['consumer-stalled'];
 

@@ -1,17 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock, Timer } from '../../../base/clock.js';
-import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.js';
-import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.js';
-import { isFormerUser } from '../../../core/access/owner.js';
-import { AccessPolicy, type Policy } from '../../../core/access/policy.js';
-import { LOCAL_PLACEMENT, type Placement } from '../../../core/ports/placement.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
-import type { DeclaredUser, Rights } from '../../config/users.js';
-import { checksumOf, declarationChanges, generationOf } from './generations.js';
-import { policyWithUsers, type ConnectorRights } from './rights.js';
-import { readVerifier } from './verifier.js';
-import { GENERATION_KIND, USER_KIND } from '../../../core/access/resource.js';
-import type { StoredSecret, UserRecord } from './record.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import { nameInToken, type UserDirectory } from '../../../connectors/kit/access/identity.ts';
+import { plainSecret, type Secret } from '../../../connectors/kit/access/secrets.ts';
+import { isFormerUser } from '../../../core/access/owner.ts';
+import { AccessPolicy, type Policy } from '../../../core/access/policy.ts';
+import { LOCAL_PLACEMENT, type Placement } from '../../../core/ports/placement.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
+import type { DeclaredUser, Rights } from '../../config/users.ts';
+import { checksumOf, declarationChanges, generationOf } from './generations.ts';
+import { policyWithUsers, type ConnectorRights } from './rights.ts';
+import { readVerifier } from './verifier.ts';
+import { GENERATION_KIND, USER_KIND } from '../../../core/access/resource.ts';
+import type { StoredSecret, UserRecord } from './record.ts';
 
 interface Declared {
   readonly rights: Rights;

@@ -1,10 +1,10 @@
 /** Tells a user from an earlier one of the same name, whose deliveries and sessions it must not inherit (ADR-0078). */
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { StoredRule } from '../../../connectors/kit/access/stored-access.js';
-import { GENERATION_KIND, RULE_KIND } from '../../../core/access/resource.js';
-import { OwnedRegistry } from '../../../core/registry/owned-registry.js';
-import type { Change, RegistryView } from '../../../core/registry/types.js';
+import type { StoredRule } from '../../../connectors/kit/access/stored-access.ts';
+import { GENERATION_KIND, RULE_KIND } from '../../../core/access/resource.ts';
+import { OwnedRegistry } from '../../../core/registry/owned-registry.ts';
+import type { Change, RegistryView } from '../../../core/registry/types.ts';
 
 /** Beyond this number of names, a removal is no longer recorded. Adding a user then still pauses what its name owns. */
 export const GENERATIONS_MAX = 100_000;

@@ -1,5 +1,5 @@
-import type { ScramHash } from '../../../connectors/kit/access/secrets.js';
-import type { Rights } from '../../config/users.js';
+import type { ScramHash } from '../../../connectors/kit/access/secrets.ts';
+import type { Rights } from '../../config/users.ts';
 
 export const STORED_USERS_MAX = 10_000;
 

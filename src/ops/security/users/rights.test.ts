@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { AccessPolicy } from '../../../core/access/policy.js';
-import { policyWithUsers } from './rights.js';
+import { AccessPolicy } from '../../../core/access/policy.ts';
+import { policyWithUsers } from './rights.ts';
 
 const policy = policyWithUsers(
   (name) => (name === 'group:shop' ? { read: ['orders'] } : undefined),

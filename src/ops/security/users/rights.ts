@@ -1,9 +1,9 @@
-import { AccessPolicy, type AccessRule, type Policy } from '../../../core/access/policy.js';
-import { ACCESSES, RESOURCE_KINDS, type Access } from '../../../core/access/resource.js';
-import { groupsOf, nameOf } from '../../../core/access/principal.js';
-import type { Rights } from '../../config/users.js';
-import { isGroupName } from '../groups.js';
-import { wildcardExpression } from '../../../connectors/kit/access/right-patterns.js';
+import { AccessPolicy, type AccessRule, type Policy } from '../../../core/access/policy.ts';
+import { ACCESSES, RESOURCE_KINDS, type Access } from '../../../core/access/resource.ts';
+import { groupsOf, nameOf } from '../../../core/access/principal.ts';
+import type { Rights } from '../../config/users.ts';
+import { isGroupName } from '../groups.ts';
+import { wildcardExpression } from '../../../connectors/kit/access/right-patterns.ts';
 
 /** The cache of compiled rights is emptied at this size, because a provider can have any number of principals. */
 const COMPILED_MAX = 20_000;

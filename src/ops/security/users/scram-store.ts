@@ -1,17 +1,17 @@
-import { scramKeysOf, type ScramHash } from '../../../connectors/kit/access/secrets.js';
+import { scramKeysOf, type ScramHash } from '../../../connectors/kit/access/secrets.ts';
 import type {
   NewScramCredential,
   ScramLogin,
   ScramUsers,
-} from '../../../connectors/kit/access/stored-access.js';
-import { USER_KIND } from '../../../core/access/resource.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import { isGroupName } from '../groups.js';
-import { StoredChanges } from '../stored-changes.js';
-import { STORED_USERS_MAX, type StoredScramCredential, type UserRecord } from './record.js';
-import { OwnedRegistry } from '../../../core/registry/owned-registry.js';
+} from '../../../connectors/kit/access/stored-access.ts';
+import { USER_KIND } from '../../../core/access/resource.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import { isGroupName } from '../groups.ts';
+import { StoredChanges } from '../stored-changes.ts';
+import { STORED_USERS_MAX, type StoredScramCredential, type UserRecord } from './record.ts';
+import { OwnedRegistry } from '../../../core/registry/owned-registry.ts';
 
 const NAME = /^(?!anonymous$|\.+$)[^\p{Cc}*]{1,384}$/iu;
 const NEW_USER: UserRecord = { rights: {}, secrets: [], isScramOnly: true };

@@ -1,18 +1,18 @@
-import type { Clock } from '../../../base/clock.js';
-import type { ImportedUserList } from '../../../connectors/kit/access/identity.js';
-import { WILDCARD, type StoredRule } from '../../../connectors/kit/access/stored-access.js';
-import type { Broker } from '../../../core/broker-api.js';
-import { BrokerError } from '../../../core/errors.js';
-import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store-features.js';
-import { retryOnConflict } from '../../../core/registry/conflicts.js';
-import type { RegistryEntry } from '../../../core/registry/types.js';
-import type { Json } from '../../api/responses/json.js';
-import type { Rights } from '../../config/users.js';
-import type { Directory } from './directory.js';
-import { allowingRuleRemovals, GENERATIONS_MAX, nextGenerationChanges, wasDeclared } from './generations.js';
-import { STORED_USERS_MAX, type UserRecord } from './record.js';
-import { issueSecret, type IssuedSecret } from './verifier.js';
-import { GENERATION_KIND, RULE_KIND, USER_KIND } from '../../../core/access/resource.js';
+import type { Clock } from '../../../base/clock.ts';
+import type { ImportedUserList } from '../../../connectors/kit/access/identity.ts';
+import { WILDCARD, type StoredRule } from '../../../connectors/kit/access/stored-access.ts';
+import type { Broker } from '../../../core/broker-api.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store-features.ts';
+import { retryOnConflict } from '../../../core/registry/conflicts.ts';
+import type { RegistryEntry } from '../../../core/registry/types.ts';
+import type { Json } from '../../api/responses/json.ts';
+import type { Rights } from '../../config/users.ts';
+import type { Directory } from './directory.ts';
+import { allowingRuleRemovals, GENERATIONS_MAX, nextGenerationChanges, wasDeclared } from './generations.ts';
+import { STORED_USERS_MAX, type UserRecord } from './record.ts';
+import { issueSecret, type IssuedSecret } from './verifier.ts';
+import { GENERATION_KIND, RULE_KIND, USER_KIND } from '../../../core/access/resource.ts';
 
 /** Lists and changes users. The registry takes each change to every node, checkpoint and backup. */
 export class UserStore {

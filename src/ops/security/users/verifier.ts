@@ -1,8 +1,8 @@
 import { randomBytes, timingSafeEqual } from 'node:crypto';
-import { TOKEN_SEPARATOR } from '../../../connectors/kit/access/identity.js';
-import { deriveScramKeys, digestOf, type Secret } from '../../../connectors/kit/access/secrets.js';
-import { BrokerError } from '../../../core/errors.js';
-import { secretProblem } from '../../config/users.js';
+import { TOKEN_SEPARATOR } from '../../../connectors/kit/access/identity.ts';
+import { deriveScramKeys, digestOf, type Secret } from '../../../connectors/kit/access/secrets.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import { secretProblem } from '../../config/users.ts';
 
 /** What a user's clients need. It is shown once. */
 export interface IssuedSecret {

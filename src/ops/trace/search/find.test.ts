@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { MemoryNodes } from '../../../../test/support/cluster/memory-nodes.js';
-import { channelName } from '../../../core/channel-name.js';
-import { MessageEvents, type MessageEvent } from '../../../core/ports/observer.js';
-import type { Filter } from '../../messages/filter.js';
-import { Tracer } from '../tracer.js';
-import { Traces } from '../traces.js';
-import { TraceSearch, type Reader, type SearchRequest } from './find.js';
-import { hasConditions } from './matches.js';
-import { NodeSearch } from './node-search.js';
+import { MemoryNodes } from '../../../../test/support/cluster/memory-nodes.ts';
+import { channelName } from '../../../core/channel-name.ts';
+import { MessageEvents, type MessageEvent } from '../../../core/ports/observer.ts';
+import type { Filter } from '../../messages/filter.ts';
+import { Tracer } from '../tracer.ts';
+import { Traces } from '../traces.ts';
+import { TraceSearch, type Reader, type SearchRequest } from './find.ts';
+import { hasConditions } from './matches.ts';
+import { NodeSearch } from './node-search.ts';
 
 const SETTINGS = {
   enable: true,

@@ -1,15 +1,15 @@
-import { nextTurn } from '../../../base/turn.js';
-import type { ChannelName } from '../../../core/channel-name.js';
-import { matcherOf, type Filter } from '../../messages/filter.js';
-import { splitBySend, waitsBySend } from '../shared-ids.js';
-import type { TracedEvent } from '../store.js';
-import type { Traces } from '../traces.js';
-import type { CopyWaiting } from '../waiting.js';
-import type { Json } from '../../api/responses/json.js';
-import { Families, hasConditions } from './matches.js';
-import { SearchGaps } from './gaps.js';
-import { outcomeSeenIn, type Outcome } from './outcome.js';
-import { placeKey, type Hit, type Place, type Preview, type Scope, type SearchQuestion } from './question.js';
+import { nextTurn } from '../../../base/turn.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { matcherOf, type Filter } from '../../messages/filter.ts';
+import { splitBySend, waitsBySend } from '../shared-ids.ts';
+import type { TracedEvent } from '../store.ts';
+import type { Traces } from '../traces.ts';
+import type { CopyWaiting } from '../waiting.ts';
+import type { Json } from '../../api/responses/json.ts';
+import { Families, hasConditions } from './matches.ts';
+import { SearchGaps } from './gaps.ts';
+import { outcomeSeenIn, type Outcome } from './outcome.ts';
+import { placeKey, type Hit, type Place, type Preview, type Scope, type SearchQuestion } from './question.ts';
 
 /** Most messages that a search returns, and of each kind that a node offers as possible problems. */
 export const FOUND_MAX = 1000;

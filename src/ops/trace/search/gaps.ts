@@ -1,8 +1,8 @@
-import type { Forgotten } from '../store.js';
-import type { Tracer } from '../tracer.js';
-import { forgottenBy, type Gaps } from '../traces.js';
-import { warningsOf } from '../warnings.js';
-import type { SearchAnswer } from './question.js';
+import type { Forgotten } from '../store.ts';
+import type { Tracer } from '../tracer.ts';
+import { forgottenBy, type Gaps } from '../traces.ts';
+import { warningsOf } from '../warnings.ts';
+import type { SearchAnswer } from './question.ts';
 
 const NO_CONTENT =
   'The trace does not keep bodies and attributes, so new messages are found only by their ids. ' +

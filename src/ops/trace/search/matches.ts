@@ -1,16 +1,16 @@
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import type { MessageEventKind } from '../../../core/ports/observer.js';
-import { decodeBody, type DecodedBody } from '../../messages/decode/decode-body.js';
-import { keyValue } from '../../messages/decode/key-values.js';
-import { withoutPauses, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
-import { matcherOf, type Filter } from '../../messages/filter.js';
-import { isSend } from '../shared-ids.js';
-import { NO_EVENT } from '../slot.js';
-import type { OwnContent, TraceEntry, TracedEvent } from '../store.js';
-import type { Tracer } from '../tracer.js';
-import type { Findings, Hit, SearchQuestion, Preview } from './question.js';
-import type { Scan } from './scan.js';
-import { attributeValues } from '../attribute-values.js';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import type { MessageEventKind } from '../../../core/ports/observer.ts';
+import { decodeBody, type DecodedBody } from '../../messages/decode/decode-body.ts';
+import { keyValue } from '../../messages/decode/key-values.ts';
+import { withoutPauses, type WaitingSteps } from '../../messages/decode/waiting-steps.ts';
+import { matcherOf, type Filter } from '../../messages/filter.ts';
+import { isSend } from '../shared-ids.ts';
+import { NO_EVENT } from '../slot.ts';
+import type { OwnContent, TraceEntry, TracedEvent } from '../store.ts';
+import type { Tracer } from '../tracer.ts';
+import type { Findings, Hit, SearchQuestion, Preview } from './question.ts';
+import type { Scan } from './scan.ts';
+import { attributeValues } from '../attribute-values.ts';
 
 type Question = Extract<SearchQuestion, { find: 'matches' }>;
 

@@ -1,8 +1,8 @@
-import type { Steps } from '../../../base/slices.js';
-import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.js';
-import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-steps.js';
-import type { Tracer } from '../tracer.js';
-import { Families, Matches } from './matches.js';
+import type { Steps } from '../../../base/slices.ts';
+import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
+import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-steps.ts';
+import type { Tracer } from '../tracer.ts';
+import { Families, Matches } from './matches.ts';
 import {
   placeKey,
   type Findings,
@@ -10,9 +10,9 @@ import {
   type SearchAnswer,
   type SearchQuestion,
   type Hit,
-} from './question.js';
-import { Scan } from './scan.js';
-import { isAside, isFailure, leavesInQueue } from './outcome.js';
+} from './question.ts';
+import { Scan } from './scan.ts';
+import { isAside, isFailure, leavesInQueue } from './outcome.ts';
 
 type Suspect = Hit & { readonly resource: string };
 

@@ -1,5 +1,5 @@
-import type { MessageEventKind } from '../../../core/ports/observer.js';
-import type { TracedEvent } from '../store.js';
+import type { MessageEventKind } from '../../../core/ports/observer.ts';
+import type { TracedEvent } from '../store.ts';
 
 /** What can become of a message. Of the states of its copies, the first in this list is its outcome. */
 export const OUTCOMES = [

@@ -1,11 +1,11 @@
-import { globMatcher } from '../../../base/glob.js';
-import type { ResourceManager } from '../../../connectors/kit/resources/resource-manager.js';
-import type { Resource } from '../../../connectors/kit/resources/resources.js';
-import type { Client } from '../../../core/access/gatekeeper.js';
-import { NO_TAGS } from '../../../core/message.js';
-import { matcherOf } from '../../messages/filter.js';
-import type { WaitingSteps } from '../../messages/decode/waiting-steps.js';
-import type { SearchRequest } from './find.js';
+import { globMatcher } from '../../../base/glob.ts';
+import type { ResourceManager } from '../../../connectors/kit/resources/resource-manager.ts';
+import type { Resource } from '../../../connectors/kit/resources/resources.ts';
+import type { Client } from '../../../core/access/gatekeeper.ts';
+import { NO_TAGS } from '../../../core/message.ts';
+import { matcherOf } from '../../messages/filter.ts';
+import type { WaitingSteps } from '../../messages/decode/waiting-steps.ts';
+import type { SearchRequest } from './find.ts';
 
 /** The schedules that one search names. */
 const NAMED_MAX = 5;

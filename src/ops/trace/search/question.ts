@@ -1,6 +1,6 @@
 // What the nodes of a cluster ask and answer during a search. Both travel as JSON.
-import type { Filter } from '../../messages/filter.js';
-import type { Forgotten, TracedEvent } from '../store.js';
+import type { Filter } from '../../messages/filter.ts';
+import type { Forgotten, TracedEvent } from '../store.ts';
 
 /** A channel as the access rules know it. */
 export type Place = Pick<TracedEvent, 'resource' | 'resourceKind' | 'owner'>;

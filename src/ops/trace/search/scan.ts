@@ -1,6 +1,6 @@
-import { globMatcher } from '../../../base/glob.js';
-import type { TraceEntry, TraceStore } from '../store.js';
-import { placeKey, type Scope } from './question.js';
+import { globMatcher } from '../../../base/glob.ts';
+import type { TraceEntry, TraceStore } from '../store.ts';
+import { placeKey, type Scope } from './question.ts';
 
 /** A search reads at most this many of a node's events, because it keeps a little for each message. */
 const EVENTS_MAX = 500_000;

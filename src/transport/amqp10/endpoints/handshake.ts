@@ -1,6 +1,6 @@
-import { LOGIN_FRAME_BYTES } from '../../net/credentials.js';
-import { isOutage } from '../../../core/errors.js';
-import type { Sasl } from '../dialect.js';
+import { LOGIN_FRAME_BYTES } from '../../net/credentials.ts';
+import { isOutage } from '../../../core/errors.ts';
+import type { Sasl } from '../dialect.ts';
 import {
   AMQP_HEADER,
   FRAME_TYPES,
@@ -8,13 +8,13 @@ import {
   SASL_HEADER,
   type Frame,
   type FrameReader,
-} from '../frames/frame-reader.js';
-import type { Output } from '../frames/output.js';
-import { performative, symbolsValue } from '../frames/performatives.js';
-import { CODES, Composite } from '../types/composite.js';
-import { decodeValue } from '../types/decoder.js';
-import { AmqpError, CONDITIONS } from '../types/errors.js';
-import { as, NULL, of, type Value } from '../types/value.js';
+} from '../frames/frame-reader.ts';
+import type { Output } from '../frames/output.ts';
+import { performative, symbolsValue } from '../frames/performatives.ts';
+import { CODES, Composite } from '../types/composite.ts';
+import { decodeValue } from '../types/decoder.ts';
+import { AmqpError, CONDITIONS } from '../types/errors.ts';
+import { as, NULL, of, type Value } from '../types/value.ts';
 
 const SASL_CODES = { ok: 0, auth: 1, system: 2 } as const;
 const EMPTY = Buffer.alloc(0);

@@ -1,5 +1,5 @@
-import type { Clock, Timer } from '../../../base/clock.js';
-import type { Output } from '../frames/output.js';
+import type { Clock, Timer } from '../../../base/clock.ts';
+import type { Output } from '../frames/output.ts';
 
 /** The shortest idle timeout that a client may ask for. */
 export const CLIENT_IDLE_MS_MIN = 100;

@@ -1,14 +1,14 @@
-import { ACCEPTED, RELEASED, type DeliveryState } from '../delivery-state.js';
-import type { AttachAnswer, IncomingDelivery, IncomingHandler, IncomingLink } from '../dialect.js';
-import type { Attach } from '../frames/performatives.js';
-import type { LinkFlow, Transfer } from '../frames/traffic.js';
-import { Encoder } from '../types/encoder.js';
-import { AmqpError, CONDITIONS } from '../types/errors.js';
-import { LinkEndpoint } from './link.js';
-import type { SessionTraffic } from './session-traffic.js';
-import { discardTransfer, LINK_ENDED, next } from './shared.js';
-import type { RecordedPublish } from '../../publishes/publish-ledger.js';
-import type { RefusalCause } from '../../publishes/refusal-causes.js';
+import { ACCEPTED, RELEASED, type DeliveryState } from '../delivery-state.ts';
+import type { AttachAnswer, IncomingDelivery, IncomingHandler, IncomingLink } from '../dialect.ts';
+import type { Attach } from '../frames/performatives.ts';
+import type { LinkFlow, Transfer } from '../frames/traffic.ts';
+import { Encoder } from '../types/encoder.ts';
+import { AmqpError, CONDITIONS } from '../types/errors.ts';
+import { LinkEndpoint } from './link.ts';
+import type { SessionTraffic } from './session-traffic.ts';
+import { discardTransfer, LINK_ENDED, next } from './shared.ts';
+import type { RecordedPublish } from '../../publishes/publish-ledger.ts';
+import type { RefusalCause } from '../../publishes/refusal-causes.ts';
 
 const DEFAULT_WINDOW = 1000;
 /** What is kept of a message that is too large, for its trace. */

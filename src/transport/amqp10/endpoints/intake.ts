@@ -1,7 +1,7 @@
-import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.js';
-import type { Limits } from '../limits.js';
-import { AmqpError, CONDITIONS } from '../types/errors.js';
-import type { ConnectionInput } from '../../net/connection-input.js';
+import type { BodyBudget, BodyClaim, BodySender } from '../../../base/body-budget.ts';
+import type { Limits } from '../limits.ts';
+import { AmqpError, CONDITIONS } from '../types/errors.ts';
+import type { ConnectionInput } from '../../net/connection-input.ts';
 
 /** Unfinished frames and messages are not counted against the budget up to the size of one read. */
 const UNCOUNTED_BYTES = 64 * 1024;

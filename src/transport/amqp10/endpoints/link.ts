@@ -1,8 +1,8 @@
-import type { AttachAnswer, AttachRequest, LinkEnd } from '../dialect.js';
-import { attachValue, detachValue, type Attach } from '../frames/performatives.js';
-import type { LinkFlow } from '../frames/traffic.js';
-import type { ErrorInfo } from '../types/errors.js';
-import type { SessionTraffic } from './session-traffic.js';
+import type { AttachAnswer, AttachRequest, LinkEnd } from '../dialect.ts';
+import { attachValue, detachValue, type Attach } from '../frames/performatives.ts';
+import type { LinkFlow } from '../frames/traffic.ts';
+import type { ErrorInfo } from '../types/errors.ts';
+import type { SessionTraffic } from './session-traffic.ts';
 
 /** What both directions of a link have in common: answering the attach, and ending. Our handle is the same number as the client's. */
 export abstract class LinkEndpoint {

@@ -1,4 +1,4 @@
-import type { DeliveryState, Outcome } from '../delivery-state.js';
+import type { DeliveryState, Outcome } from '../delivery-state.ts';
 import type {
   AttachAnswer,
   OutgoingDelivery,
@@ -6,13 +6,13 @@ import type {
   OutgoingLink,
   Sender,
   SendOptions,
-} from '../dialect.js';
-import type { Outbound } from '../frames/output.js';
-import type { LinkFlow } from '../frames/traffic.js';
-import { CONDITIONS } from '../types/errors.js';
-import { LinkEndpoint } from './link.js';
-import type { Unsettled } from './session-traffic.js';
-import { distance, next } from './shared.js';
+} from '../dialect.ts';
+import type { Outbound } from '../frames/output.ts';
+import type { LinkFlow } from '../frames/traffic.ts';
+import { CONDITIONS } from '../types/errors.ts';
+import { LinkEndpoint } from './link.ts';
+import type { Unsettled } from './session-traffic.ts';
+import { distance, next } from './shared.ts';
 
 const TAG_BYTES_MAX = 32;
 const NOT_BEGUN = -1;

@@ -1,9 +1,9 @@
-import type { DeliveryState } from '../delivery-state.js';
-import type { LinkSession } from '../dialect.js';
-import type { Outbound } from '../frames/output.js';
-import type { Begin } from '../frames/performatives.js';
-import type { Disposition, Flow, LinkFlow, SessionFlow } from '../frames/traffic.js';
-import { distance, next, type ConnectionState } from './shared.js';
+import type { DeliveryState } from '../delivery-state.ts';
+import type { LinkSession } from '../dialect.ts';
+import type { Outbound } from '../frames/output.ts';
+import type { Begin } from '../frames/performatives.ts';
+import type { Disposition, Flow, LinkFlow, SessionFlow } from '../frames/traffic.ts';
+import { distance, next, type ConnectionState } from './shared.ts';
 
 /** In frames. It is renewed when half is used, because link credit and `Intake` are what limits a client. */
 const INCOMING_WINDOW = 1 << 20;

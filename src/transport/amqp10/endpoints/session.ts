@@ -1,13 +1,13 @@
-import { readError } from '../delivery-state.js';
-import { framingError } from '../frames/frame-reader.js';
-import { beginValue, endingValue, readAttach, type Attach, type Begin } from '../frames/performatives.js';
-import type { Disposition, Flow, Transfer } from '../frames/traffic.js';
-import { asUint, CODES, type Composite } from '../types/composite.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
-import { IncomingEndpoint } from './incoming-link.js';
-import { OutgoingEndpoint } from './outgoing-link.js';
-import { SessionTraffic } from './session-traffic.js';
-import { discardTransfer, type ConnectionState } from './shared.js';
+import { readError } from '../delivery-state.ts';
+import { framingError } from '../frames/frame-reader.ts';
+import { beginValue, endingValue, readAttach, type Attach, type Begin } from '../frames/performatives.ts';
+import type { Disposition, Flow, Transfer } from '../frames/traffic.ts';
+import { asUint, CODES, type Composite } from '../types/composite.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.ts';
+import { IncomingEndpoint } from './incoming-link.ts';
+import { OutgoingEndpoint } from './outgoing-link.ts';
+import { SessionTraffic } from './session-traffic.ts';
+import { discardTransfer, type ConnectionState } from './shared.ts';
 
 /** How many refused links a client may leave without its own detach, beyond the limit on links. */
 const REFUSED_LINKS_MAX = 256;

@@ -1,12 +1,12 @@
-import { readError } from '../delivery-state.js';
-import { framingError } from '../frames/frame-reader.js';
-import { readBegin, type Begin } from '../frames/performatives.js';
-import { readDisposition, readFlow, readTransfer, type FieldReader } from '../frames/traffic.js';
-import { CODES, Composite } from '../types/composite.js';
-import { Decoder } from '../types/decoder.js';
-import { AmqpError, CONDITIONS, decodeError, type ErrorInfo } from '../types/errors.js';
-import { SessionEndpoint } from './session.js';
-import { discardTransfer, type ConnectionState } from './shared.js';
+import { readError } from '../delivery-state.ts';
+import { framingError } from '../frames/frame-reader.ts';
+import { readBegin, type Begin } from '../frames/performatives.ts';
+import { readDisposition, readFlow, readTransfer, type FieldReader } from '../frames/traffic.ts';
+import { CODES, Composite } from '../types/composite.ts';
+import { Decoder } from '../types/decoder.ts';
+import { AmqpError, CONDITIONS, decodeError, type ErrorInfo } from '../types/errors.ts';
+import { SessionEndpoint } from './session.ts';
+import { discardTransfer, type ConnectionState } from './shared.ts';
 
 /** A link keeps the values of its attach, so these limits are tighter than those for messages. */
 const PERFORMATIVE_LIMITS = { depthMax: 16, elementsMax: 2048 };

@@ -1,11 +1,11 @@
-import type { Link } from '../dialect.js';
-import type { Output } from '../frames/output.js';
-import type { Limits } from '../limits.js';
-import type { ErrorInfo } from '../types/errors.js';
-import type { Intake } from './intake.js';
-import type { TransactionParts } from '../transaction-parts.js';
-import type { PublishLedger, Refusal } from '../../publishes/publish-ledger.js';
-import type { Transfer } from '../frames/traffic.js';
+import type { Link } from '../dialect.ts';
+import type { Output } from '../frames/output.ts';
+import type { Limits } from '../limits.ts';
+import type { ErrorInfo } from '../types/errors.ts';
+import type { Intake } from './intake.ts';
+import type { TransactionParts } from '../transaction-parts.ts';
+import type { PublishLedger, Refusal } from '../../publishes/publish-ledger.ts';
+import type { Transfer } from '../frames/traffic.ts';
 
 /** What the sessions and links of a connection need from it. */
 export interface ConnectionState {

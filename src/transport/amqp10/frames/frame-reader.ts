@@ -1,5 +1,5 @@
-import { Encoder } from '../types/encoder.js';
-import { AmqpError, CONDITIONS } from '../types/errors.js';
+import { Encoder } from '../types/encoder.ts';
+import { AmqpError, CONDITIONS } from '../types/errors.ts';
 
 /** A protocol header and the fixed part of a frame have the same size. */
 export const HEADER_BYTES = 8;

@@ -1,9 +1,9 @@
 import type { Duplex } from 'node:stream';
-import type { DeliveryState } from '../delivery-state.js';
-import { Encoder } from '../types/encoder.js';
-import { CONDITIONS, type ErrorInfo } from '../types/errors.js';
-import type { Value } from '../types/value.js';
-import { FRAME_BYTES_MIN, FRAME_TYPES, HEADER_BYTES } from './frame-reader.js';
+import type { DeliveryState } from '../delivery-state.ts';
+import { Encoder } from '../types/encoder.ts';
+import { CONDITIONS, type ErrorInfo } from '../types/errors.ts';
+import type { Value } from '../types/value.ts';
+import { FRAME_BYTES_MIN, FRAME_TYPES, HEADER_BYTES } from './frame-reader.ts';
 import {
   writeDisposition,
   writeFlow,
@@ -12,8 +12,8 @@ import {
   type LinkFlow,
   type SessionFlow,
   type TransferHead,
-} from './traffic.js';
-import { writeOutput } from '../../net/socket-memory.js';
+} from './traffic.ts';
+import { writeOutput } from '../../net/socket-memory.ts';
 
 const OUTPUT_LIMITS = {
   /** Frames are written at the end of the tick, or as soon as they take this much. */

@@ -1,11 +1,11 @@
 /** The frames that open and close connections, sessions and links (section 2.7). */
-import { errorValue, fieldsValue, readOutcome, stateValue } from '../delivery-state.js';
-import type { AttachAnswer, AttachRequest, OpenAnswer, OpenRequest, Terminus } from '../dialect.js';
-import type { Limits } from '../limits.js';
-import { asUint, CODES, Composite } from '../types/composite.js';
-import { decodeError, type ErrorInfo } from '../types/errors.js';
-import { as, NULL, of, optional, type Value } from '../types/value.js';
-import type { SessionFlow } from './traffic.js';
+import { errorValue, fieldsValue, readOutcome, stateValue } from '../delivery-state.ts';
+import type { AttachAnswer, AttachRequest, OpenAnswer, OpenRequest, Terminus } from '../dialect.ts';
+import type { Limits } from '../limits.ts';
+import { asUint, CODES, Composite } from '../types/composite.ts';
+import { decodeError, type ErrorInfo } from '../types/errors.ts';
+import { as, NULL, of, optional, type Value } from '../types/value.ts';
+import type { SessionFlow } from './traffic.ts';
 
 const UINT_MAX = 0xffff_ffff;
 const CHANNEL_MAX = 0xffff;

@@ -1,10 +1,10 @@
 /** Flow, transfer and disposition. They come with every message, so they are read and written without building values. */
-import { ACCEPTED, readState, stateValue, type DeliveryState } from '../delivery-state.js';
-import { asUint, CODES } from '../types/composite.js';
-import { Decoder } from '../types/decoder.js';
-import type { Encoder } from '../types/encoder.js';
-import { decodeError } from '../types/errors.js';
-import { as, type Value } from '../types/value.js';
+import { ACCEPTED, readState, stateValue, type DeliveryState } from '../delivery-state.ts';
+import { asUint, CODES } from '../types/composite.ts';
+import { Decoder } from '../types/decoder.ts';
+import type { Encoder } from '../types/encoder.ts';
+import { decodeError } from '../types/errors.ts';
+import { as, type Value } from '../types/value.ts';
 
 const NULL_CODE = 0x40;
 /** The four bytes of the outcome `accepted`. */

@@ -1,8 +1,8 @@
-import { CODES } from '../types/composite.js';
-import { Decoder } from '../types/decoder.js';
-import { AmqpError } from '../types/errors.js';
-import { readProperties } from './read.js';
-import { readDescriptor } from './sections.js';
+import { CODES } from '../types/composite.ts';
+import { Decoder } from '../types/decoder.ts';
+import { AmqpError } from '../types/errors.ts';
+import { readProperties } from './read.ts';
+import { readDescriptor } from './sections.ts';
 
 /** The bytes of a string's or a binary value's format code and length, by that code. */
 const HEAD_BYTES: Readonly<Record<number, number>> = { 0xa0: 2, 0xa1: 2, 0xb0: 5, 0xb1: 5 };

@@ -1,8 +1,8 @@
-import { CODES } from '../types/composite.js';
-import { Encoder } from '../types/encoder.js';
-import { of, type FieldsInput, type Value } from '../types/value.js';
-import type { Body, Header, Properties } from './read.js';
-import { writeHeader, writeProperties } from './write.js';
+import { CODES } from '../types/composite.ts';
+import { Encoder } from '../types/encoder.ts';
+import { of, type FieldsInput, type Value } from '../types/value.ts';
+import type { Body, Header, Properties } from './read.ts';
+import { writeHeader, writeProperties } from './write.ts';
 
 /** A buffer is an encoded section as `splitMessage` gives it, and is used byte for byte. */
 export interface MessageParts {

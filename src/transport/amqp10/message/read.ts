@@ -1,8 +1,8 @@
-import { asUint, Composite } from '../types/composite.js';
-import { DECODE_LIMITS, Decoder, decodeValue } from '../types/decoder.js';
-import { decodeError } from '../types/errors.js';
-import { as, type Value } from '../types/value.js';
-import { readDescriptor, type Sections } from './sections.js';
+import { asUint, Composite } from '../types/composite.ts';
+import { DECODE_LIMITS, Decoder, decodeValue } from '../types/decoder.ts';
+import { decodeError } from '../types/errors.ts';
+import { as, type Value } from '../types/value.ts';
+import { readDescriptor, type Sections } from './sections.ts';
 
 /** Section 3.2.1. An absent field has the standard's default: not durable, priority 4, no expiry and a count of 0. */
 export interface Header {

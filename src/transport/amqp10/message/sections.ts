@@ -1,6 +1,6 @@
-import { CODES, codeOf } from '../types/composite.js';
-import { Decoder } from '../types/decoder.js';
-import { decodeError } from '../types/errors.js';
+import { CODES, codeOf } from '../types/composite.ts';
+import { Decoder } from '../types/decoder.ts';
+import { decodeError } from '../types/errors.ts';
 
 /** A batch has one data section for each of its messages. */
 export const BODY_SECTIONS_MAX = 65_536;

@@ -1,8 +1,8 @@
 // These sections are written for every delivery, so they go straight into the encoder, without a tree of values.
-import { CODES } from '../types/composite.js';
-import type { Encoder } from '../types/encoder.js';
-import { NULL, of } from '../types/value.js';
-import type { Header, Properties } from './read.js';
+import { CODES } from '../types/composite.ts';
+import type { Encoder } from '../types/encoder.ts';
+import { NULL, of } from '../types/value.ts';
+import type { Header, Properties } from './read.ts';
 
 const NO_ITEMS = of.list([]);
 

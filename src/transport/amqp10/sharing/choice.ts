@@ -1,16 +1,16 @@
 import type { Socket } from 'node:net';
-import { realTime, type Timer } from '../../../base/clock.js';
-import { isOutage } from '../../../core/errors.js';
-import { peerNameOf, type TlsSource } from '../../net/tls-gate.js';
-import { serveConnection, type TransportContext } from '../connection.js';
-import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../dialect.js';
-import { LIMITS_BEFORE_LOGIN } from '../limits.js';
-import { refusalOf } from '../refusal.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
-import type { NodeName } from './description.js';
-import { openAnswerOf, userAgentOf } from './greeting.js';
-import { Members, type PortDialect } from './members.js';
-import { attachRelay } from './relay.js';
+import { realTime, type Timer } from '../../../base/clock.ts';
+import { isOutage } from '../../../core/errors.ts';
+import { peerNameOf, type TlsSource } from '../../net/tls-gate.ts';
+import { serveConnection, type TransportContext } from '../connection.ts';
+import type { Connection, Dialect, Link, OpenAnswer, OpenRequest, Sasl } from '../dialect.ts';
+import { LIMITS_BEFORE_LOGIN } from '../limits.ts';
+import { refusalOf } from '../refusal.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.ts';
+import type { NodeName } from './description.ts';
+import { openAnswerOf, userAgentOf } from './greeting.ts';
+import { Members, type PortDialect } from './members.ts';
+import { attachRelay } from './relay.ts';
 
 /** A client that the default dialect has not let in is closed unless it has turned to the dialect with tokens after this long. */
 const TOKEN_LINK_MS_MAX = 20_000;

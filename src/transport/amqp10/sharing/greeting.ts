@@ -1,6 +1,6 @@
-import type { OpenAnswer, OpenRequest } from '../dialect.js';
-import { as, of } from '../types/value.js';
-import type { Greeting } from './description.js';
+import type { OpenAnswer, OpenRequest } from '../dialect.ts';
+import { as, of } from '../types/value.ts';
+import type { Greeting } from './description.ts';
 
 export function openAnswerOf(greeting: Greeting | undefined): OpenAnswer {
   const properties = Object.entries(greeting?.properties ?? {});

@@ -1,9 +1,9 @@
 import type { Socket } from 'node:net';
-import type { PortGuest } from '../../net/shared-port.js';
-import type { PortContext } from './choice.js';
-import { PROTOCOL_HEADERS } from './description.js';
-import type { PortDialect } from './members.js';
-import { inputOf } from '../../net/connection-input.js';
+import type { PortGuest } from '../../net/shared-port.ts';
+import type { PortContext } from './choice.ts';
+import { PROTOCOL_HEADERS } from './description.ts';
+import type { PortDialect } from './members.ts';
+import { inputOf } from '../../net/connection-input.ts';
 
 /** The guest that takes a port's AMQP 1.0 connections, if the port has dialects. Its code is loaded with the first connection. */
 export function dialectGuests(
@@ -22,7 +22,7 @@ export function dialectGuests(
       return;
     }
     inputOf(socket).set('opening', true);
-    import('./choice.js')
+    import('./choice.ts')
       .then(({ serveDialects }) => {
         inputOf(socket).set('opening', false);
         serveDialects(socket, context, [first, ...others]);

@@ -1,12 +1,12 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
-import { HANDED_OVER, joinedSockets } from '../../net/shared-port.js';
-import { expectJoin } from '../connection.js';
-import type { Connection, Dialect } from '../dialect.js';
-import { DEFAULT_LIMITS, type Limits } from '../limits.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
-import type { DialectDescription } from './description.js';
-import { eventsOf } from '../../net/connection-scope.js';
+import { HANDED_OVER, joinedSockets } from '../../net/shared-port.ts';
+import { expectJoin } from '../connection.ts';
+import type { Connection, Dialect } from '../dialect.ts';
+import { DEFAULT_LIMITS, type Limits } from '../limits.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.ts';
+import type { DialectDescription } from './description.ts';
+import { eventsOf } from '../../net/connection-scope.ts';
 
 /** A dialect on a shared port, with the way to its connector. */
 export interface PortDialect extends DialectDescription {

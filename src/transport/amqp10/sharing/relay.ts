@@ -1,7 +1,7 @@
-import { RELEASED } from '../delivery-state.js';
-import type { Dialect, IncomingDelivery, IncomingHandler, IncomingLink } from '../dialect.js';
-import { readBeginning } from '../message/beginning.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.js';
+import { RELEASED } from '../delivery-state.ts';
+import type { Dialect, IncomingDelivery, IncomingHandler, IncomingLink } from '../dialect.ts';
+import { readBeginning } from '../message/beginning.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../types/errors.ts';
 
 function tooLargeError(sizeBytes: number, bytesMax: number): ErrorInfo {
   const description = `The message has ${sizeBytes} bytes, which is larger than the limit of ${bytesMax}`;

@@ -1,5 +1,5 @@
-import { decodeError } from './errors.js';
-import { as, NO_FIELDS, of, type Fields, type Value } from './value.js';
+import { decodeError } from './errors.ts';
+import { as, NO_FIELDS, of, type Fields, type Value } from './value.ts';
 
 /** The descriptor codes of the standard's types. */
 export const CODES = {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { decimalText, formatDecimal, parseDecimal } from './decimal.js';
+import { decimalText, formatDecimal, parseDecimal } from './decimal.ts';
 
 it.each([
   ['0c4000000000000000000000000000fa', '250'],

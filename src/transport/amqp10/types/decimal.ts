@@ -1,5 +1,5 @@
 /** Decimals in IEEE 754's binary integer encoding, and in the variant that Microsoft's .NET library writes. */
-import type { Value } from './value.js';
+import type { Value } from './value.ts';
 
 /** The width and the bias of the exponent, by the number of bytes. */
 const LAYOUTS: Readonly<Record<number, readonly [bigint, number]>> = { 4: [8n, 101], 8: [10n, 398] };

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { decodeError } from './errors.js';
-import { NULL, of, uuidText, type ElementType, type MapEntry, type Value } from './value.js';
+import { decodeError } from './errors.ts';
+import { NULL, of, uuidText, type ElementType, type MapEntry, type Value } from './value.ts';
 
 export interface DecodeLimits {
   /** Levels of lists, maps, arrays and descriptors. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { decodeValue } from './decoder.js';
-import { Encoder, encodeValue } from './encoder.js';
-import { of } from './value.js';
+import { decodeValue } from './decoder.ts';
+import { Encoder, encodeValue } from './encoder.ts';
+import { of } from './value.ts';
 
 describe("the encoder's direct methods", () => {
   const LARGEST = Number.MAX_SAFE_INTEGER;

@@ -1,5 +1,5 @@
-import { widestCode } from './decoder.js';
-import { uuidBytes, type ArrayValue, type Described, type Value } from './value.js';
+import { widestCode } from './decoder.ts';
+import { uuidBytes, type ArrayValue, type Described, type Value } from './value.ts';
 
 type Undescribed = Exclude<Value, Described>;
 

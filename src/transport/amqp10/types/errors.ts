@@ -1,4 +1,4 @@
-import type { Fields } from './value.js';
+import type { Fields } from './value.ts';
 
 /** The standard's error conditions (sections 2.8.15 to 2.8.18 and 4.5.8). */
 export const CONDITIONS = {

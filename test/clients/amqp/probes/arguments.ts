@@ -1,8 +1,8 @@
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { bindTo, each, text } from './probe.js';
-import type { Probe } from './probe.js';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { bindTo, each, text } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** One value of every type there is, each the number 5 where it can be. */
 const VALUES: readonly FieldValue[] = [

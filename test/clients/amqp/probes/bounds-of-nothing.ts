@@ -1,8 +1,8 @@
-import type { FieldTable } from '../../../../src/connectors/amqp/wire/field-table.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { until } from './probe.js';
-import type { Probe } from './probe.js';
+import type { FieldTable } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { until } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 type Values = Parameters<typeof table>[0];
 

@@ -1,7 +1,7 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, reopened, wait } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, reopened, wait } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const SINGLE = { arguments: table({ 'x-single-active-consumer': true }) };
 

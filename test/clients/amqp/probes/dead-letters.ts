@@ -1,7 +1,7 @@
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { headers, list, text, until, wait } from './probe.js';
-import type { Probe } from './probe.js';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { headers, list, text, until, wait } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** The routing and the headers of dead letters. */
 export const DEAD_LETTERS_PROBES: Readonly<Record<string, Probe>> = {

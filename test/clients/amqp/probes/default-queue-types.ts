@@ -1,7 +1,7 @@
-import type { MethodArgs } from '../../../../src/connectors/amqp/wire/methods.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each } from './probe.js';
-import type { Probe, ProbeTools } from './probe.js';
+import type { MethodArgs } from '../../../../src/connectors/amqp/wire/methods.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each } from './probe.ts';
+import type { Probe, ProbeTools } from './probe.ts';
 
 type Args = Parameters<typeof table>[0];
 type Declaration = Partial<MethodArgs<'queue.declare'>>;

@@ -1,5 +1,5 @@
-import { onOwnConnection } from './probe.js';
-import type { Probe } from './probe.js';
+import { onOwnConnection } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Who gets a message, and what becomes of it. */
 export const DELIVERIES_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,6 +1,6 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { until } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { until } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Messages that are refused, dropped, expired or dead-lettered. Server-made names and times must not show. */
 export const ENDS_OF_MESSAGES_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,6 +1,6 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { bindTo } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { bindTo } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Routing by each exchange type, CC and BCC keys, and unroutable messages. */
 export const EXCHANGE_TYPES_PROBES: Readonly<Record<string, Probe>> = {

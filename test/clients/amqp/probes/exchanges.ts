@@ -1,6 +1,6 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Exchanges of further types. */
 export const EXCHANGES_PROBES: Readonly<Record<string, Probe>> = {

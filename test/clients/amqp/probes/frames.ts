@@ -1,8 +1,8 @@
-import { contentFrames, frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { onOwnConnection, bindTo, counted, reopened } from './probe.js';
-import type { Probe } from './probe.js';
+import { contentFrames, frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { onOwnConnection, bindTo, counted, reopened } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const publishOn = (channel: number, routingKey = 'p.frames'): Buffer =>
   methodFrame(channel, 'basic.publish', {

@@ -1,6 +1,6 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { Probe } from './probe.ts';
 
 const SINGLE = { arguments: table({ 'x-single-active-consumer': true }) };
 const priority = (value: number) => ({ arguments: table({ 'x-priority': value }) });

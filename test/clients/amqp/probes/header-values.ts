@@ -1,7 +1,7 @@
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, headers, text } from './probe.js';
-import type { Probe } from './probe.js';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, headers, text } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const five: FieldValue = { tag: 'I', value: 5 };
 

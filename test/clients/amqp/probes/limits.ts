@@ -1,6 +1,6 @@
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each } from './probe.js';
-import type { Probe, ProbeTools } from './probe.js';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each } from './probe.ts';
+import type { Probe, ProbeTools } from './probe.ts';
 
 /** A virtual host that `guest` may use. */
 async function freshVhost({ manage }: ProbeTools, name: string): Promise<void> {

@@ -1,13 +1,13 @@
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import {
   contentFrames,
   frame,
   methodFrame,
   RawAmqp,
   table,
-} from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, reopened } from './probe.js';
-import type { Probe } from './probe.js';
+} from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, reopened } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** What happens to messages in queues: confirms, prefetch, order, properties, frames. Server-made names must not show. */
 export const MESSAGES_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,7 +1,7 @@
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { bindTo, each } from './probe.js';
-import type { Probe, ProbeTools } from './probe.js';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { bindTo, each } from './probe.ts';
+import type { Probe, ProbeTools } from './probe.ts';
 
 /** A user with these permissions in `/`, and a connection of theirs. */
 async function userWith(

@@ -1,6 +1,6 @@
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 
 /** What a probe does and reports; it begins with an open connection and channel 1. */
 export type Probe = (one: RawAmqp, more: ProbeTools) => Promise<readonly string[]>;

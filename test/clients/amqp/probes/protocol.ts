@@ -1,6 +1,6 @@
-import { contentFrames, frame, methodFrame } from '../../../support/protocol-helpers/raw-amqp.js';
-import { onOwnConnection } from './probe.js';
-import type { Probe } from './probe.js';
+import { contentFrames, frame, methodFrame } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { onOwnConnection } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Channels, methods and frames where they do not belong. */
 export const PROTOCOL_PROBES: Readonly<Record<string, Probe>> = {

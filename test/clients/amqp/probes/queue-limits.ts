@@ -1,6 +1,6 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { until, wait } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { until, wait } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** The length limits, priorities and lifetimes of queues. */
 export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,6 +1,6 @@
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, reopened, until } from './probe.js';
-import type { Probe } from './probe.js';
+import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, reopened, until } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 type Args = Parameters<typeof table>[0];
 

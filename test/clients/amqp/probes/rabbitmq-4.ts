@@ -1,6 +1,6 @@
-import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { onOwnConnection, counted, each, headers, list, until } from './probe.js';
-import type { Probe } from './probe.js';
+import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { onOwnConnection, counted, each, headers, list, until } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 type Args = Parameters<typeof table>[0];
 

@@ -1,13 +1,13 @@
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import {
   contentFrames,
   frame,
   methodFrame,
   RawAmqp,
   table,
-} from '../../../support/protocol-helpers/raw-amqp.js';
-import { bindTo, reopened, each } from './probe.js';
-import type { Probe } from './probe.js';
+} from '../../../support/protocol-helpers/raw-amqp.ts';
+import { bindTo, reopened, each } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** What is refused, and how: declarations, names, tags, frames out of order. Server-made names and times must not show. */
 export const REFUSALS_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,6 +1,6 @@
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { onOwnConnection, bindTo, each, reopened } from './probe.js';
-import type { Probe } from './probe.js';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { onOwnConnection, bindTo, each, reopened } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const REPLY_TO = 'amq.rabbitmq.reply-to';
 

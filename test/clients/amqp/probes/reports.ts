@@ -1,7 +1,7 @@
-import { frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { onOwnConnection, bindTo, counted, each, headers, reopened, text } from './probe.js';
-import type { Probe } from './probe.js';
+import { frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { onOwnConnection, bindTo, counted, each, headers, reopened, text } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const FRAME_MAX = 131_072;
 const passive = (one: RawAmqp, queue: string): Promise<string> => one.declare(queue, { passive: true });

@@ -1,7 +1,7 @@
-import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { onOwnConnection, bindTo, each, headers, list, text, wait } from './probe.js';
-import type { Probe } from './probe.js';
+import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { onOwnConnection, bindTo, each, headers, list, text, wait } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 /** Exchanges, bindings and their names. */
 export const ROUTING_PROBES: Readonly<Record<string, Probe>> = {

@@ -1,7 +1,7 @@
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, text } from './probe.js';
-import type { Probe } from './probe.js';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, text } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 type Args = Parameters<typeof table>[0];
 

@@ -1,7 +1,7 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { each, reopened } from './probe.js';
-import type { Probe } from './probe.js';
+import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { each, reopened } from './probe.ts';
+import type { Probe } from './probe.ts';
 
 const select = (one: RawAmqp): Promise<string> => one.call(1, 'tx.select', {});
 const commit = (one: RawAmqp): Promise<string> => one.call(1, 'tx.commit', {});

@@ -1,14 +1,14 @@
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ManualClock } from '../../../../src/base/clock.js';
-import { SHOVEL_KIND } from '../../../../src/connectors/amqp/model/shovels.js';
-import { RemoteSession } from '../../../../src/connectors/amqp/shovels/remote-session.js';
-import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.js';
-import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.js';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { MemoryJournal } from '../../../../src/journal/memory/index.js';
-import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.js';
-import { call, get } from '../management-call.js';
+import { ManualClock } from '../../../../src/base/clock.ts';
+import { SHOVEL_KIND } from '../../../../src/connectors/amqp/model/shovels.ts';
+import { RemoteSession } from '../../../../src/connectors/amqp/shovels/remote-session.ts';
+import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.ts';
+import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.ts';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { MemoryJournal } from '../../../../src/journal/memory/index.ts';
+import { startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.ts';
+import { call, get } from '../management-call.ts';
 
 const HOUR_MS = 3_600_000;
 const PATH = 'parameters/shovel/%2F/s';

@@ -1,7 +1,7 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { connectAsync } from 'mqtt';
 import { beforeAll, expect, it } from 'vitest';
-import { urlOf, useServer } from '../../../support/broker/server.js';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
 
 const server = useServer({
   connectors: ['amqp', 'mqtt'],

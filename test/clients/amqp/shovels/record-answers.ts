@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { startRabbitMq } from '../rabbitmq.js';
-import { runProbes } from './probes.js';
+import { startRabbitMq } from '../rabbitmq.ts';
+import { runProbes } from './probes.ts';
 
 /** `npm run record -- shovels --rabbitmq PREFIX` runs the probes against that RabbitMQ's shovel plug-in and saves its answers. */
 const { values } = parseArgs({ options: { rabbitmq: { type: 'string' } } });

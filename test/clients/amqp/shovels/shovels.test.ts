@@ -1,15 +1,15 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { partsOf } from '../../../../src/connectors/amqp/mapping/message-origin.js';
-import { decodeProperties } from '../../../../src/connectors/amqp/wire/properties.js';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { metricsOf, startServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { TestAuthority, writePems } from '../../../support/harness/certificates.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.js';
-import { call, get } from '../management-call.js';
-import { runProbes } from './probes.js';
+import { partsOf } from '../../../../src/connectors/amqp/mapping/message-origin.ts';
+import { decodeProperties } from '../../../../src/connectors/amqp/wire/properties.ts';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { metricsOf, startServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { TestAuthority, writePems } from '../../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from '../amqp-server.ts';
+import { call, get } from '../management-call.ts';
+import { runProbes } from './probes.ts';
 import recorded from './rabbitmq-4.2-answers.json' with { type: 'json' };
 
 type Json = Record<string, unknown>;

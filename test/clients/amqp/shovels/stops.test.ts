@@ -1,15 +1,15 @@
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/start.js';
-import { silentLog, type Log } from '../../../../src/base/log.js';
-import { nextTurn } from '../../../../src/base/turn.js';
-import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.js';
-import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.js';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { QueueService } from '../../../../src/core/queue/queue-service.js';
-import { startServer, urlOf } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
+import type { RunningBroker } from '../../../../src/app/start.ts';
+import { silentLog, type Log } from '../../../../src/base/log.ts';
+import { nextTurn } from '../../../../src/base/turn.ts';
+import { SHOVEL_LIMITS } from '../../../../src/connectors/amqp/shovels/limits.ts';
+import { Shovel } from '../../../../src/connectors/amqp/shovels/shovel.ts';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { QueueService } from '../../../../src/core/queue/queue-service.ts';
+import { startServer, urlOf } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
 
 const COUNT = 50;
 const EVENTUALLY = { timeout: 30_000, interval: 10 };

@@ -1,7 +1,7 @@
-import { RELEASED } from '../../../../src/transport/amqp10/delivery-state.js';
-import { as, of, type Value } from '../../../../src/transport/amqp10/types/value.js';
-import { data, plainLogin } from '../../../support/protocol-helpers/amqp10-links.js';
-import { show, type Probe, type Probes } from './probe.js';
+import { RELEASED } from '../../../../src/transport/amqp10/delivery-state.ts';
+import { as, of, type Value } from '../../../../src/transport/amqp10/types/value.ts';
+import { data, plainLogin } from '../../../support/protocol-helpers/amqp10-links.ts';
+import { show, type Probe, type Probes } from './probe.ts';
 
 const durable = (text: string) => ({ header: { durable: true }, body: data(text) });
 

@@ -1,5 +1,5 @@
-import { as, of } from '../../../../src/transport/amqp10/types/value.js';
-import type { Probes } from './probe.js';
+import { as, of } from '../../../../src/transport/amqp10/types/value.ts';
+import type { Probes } from './probe.ts';
 
 const [yes, no] = [of.boolean(true), of.boolean(false)];
 const ofType = (type: string) => ({ arguments: of.stringMap({ 'x-queue-type': of.string(type) }) });

@@ -1,8 +1,8 @@
-import { encodeMessage, type MessageParts } from '../../../../src/transport/amqp10/message/build.js';
-import { splitMessage } from '../../../../src/transport/amqp10/message/sections.js';
-import { NULL, of } from '../../../../src/transport/amqp10/types/value.js';
-import { data } from '../../../support/protocol-helpers/amqp10-links.js';
-import type { Probes } from './probe.js';
+import { encodeMessage, type MessageParts } from '../../../../src/transport/amqp10/message/build.ts';
+import { splitMessage } from '../../../../src/transport/amqp10/message/sections.ts';
+import { NULL, of } from '../../../../src/transport/amqp10/types/value.ts';
+import { data } from '../../../support/protocol-helpers/amqp10-links.ts';
+import type { Probes } from './probe.ts';
 
 const UUID = '01234567-89ab-cdef-0123-456789abcdef';
 

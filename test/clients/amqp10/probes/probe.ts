@@ -1,18 +1,18 @@
 import { connect, type ConfirmChannel } from 'amqplib';
-import type { DeliveryState } from '../../../../src/transport/amqp10/delivery-state.js';
+import type { DeliveryState } from '../../../../src/transport/amqp10/delivery-state.ts';
 import {
   of,
   type Fields,
   type FieldsInput,
   type Value,
-} from '../../../../src/transport/amqp10/types/value.js';
+} from '../../../../src/transport/amqp10/types/value.ts';
 import {
   Ended,
   LinkClient,
   plainLogin,
   type Received,
-} from '../../../support/protocol-helpers/amqp10-links.js';
-import type { WireOptions } from '../../../support/protocol-helpers/amqp10-wire.js';
+} from '../../../support/protocol-helpers/amqp10-links.ts';
+import type { WireOptions } from '../../../support/protocol-helpers/amqp10-wire.ts';
 
 export type Probes = Readonly<Record<string, (probe: Probe) => Promise<unknown>>>;
 

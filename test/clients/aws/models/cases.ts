@@ -1,6 +1,6 @@
 /* Generates requests on both sides of each constraint in a service's model. */
-import type { ModelShape } from '../../../../src/connectors/aws/models/shape.js';
-import type { ConstraintKind } from '../../../../src/connectors/aws/models/violations.js';
+import type { ModelShape } from '../../../../src/connectors/aws/models/shape.ts';
+import type { ConstraintKind } from '../../../../src/connectors/aws/models/violations.ts';
 
 export interface Case {
   /** The operation and the members that lead to the value. */

@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { isExempt } from '../../../../src/connectors/aws/models/exemptions.js';
-import { MODELS } from '../../../../src/connectors/aws/models/request-check.js';
-import { checkText, LINEAR_PATTERNS } from '../../../../src/connectors/aws/models/violations.js';
-import { EVENTBRIDGE_OPERATIONS } from '../../../../src/connectors/aws/events/requests.js';
-import { SCHEDULER_OPERATIONS } from '../../../../src/connectors/aws/scheduler/operations/index.js';
-import { SNS_OPERATIONS } from '../../../../src/connectors/aws/sns/operations/index.js';
-import { SQS_OPERATIONS } from '../../../../src/connectors/aws/sqs/operations/index.js';
-import { startStrictServer } from '../../../support/broker/strict.js';
-import { Cases } from './cases.js';
-import { SERVICES, type Answer } from './services.js';
+import { isExempt } from '../../../../src/connectors/aws/models/exemptions.ts';
+import { MODELS } from '../../../../src/connectors/aws/models/request-check.ts';
+import { checkText, LINEAR_PATTERNS } from '../../../../src/connectors/aws/models/violations.ts';
+import { EVENTBRIDGE_OPERATIONS } from '../../../../src/connectors/aws/events/requests.ts';
+import { SCHEDULER_OPERATIONS } from '../../../../src/connectors/aws/scheduler/operations/index.ts';
+import { SNS_OPERATIONS } from '../../../../src/connectors/aws/sns/operations/index.ts';
+import { SQS_OPERATIONS } from '../../../../src/connectors/aws/sqs/operations/index.ts';
+import { startStrictServer } from '../../../support/broker/strict.ts';
+import { Cases } from './cases.ts';
+import { SERVICES, type Answer } from './services.ts';
 
 const POINT = 'aws-request-model';
 /** A client cannot send these, because the value is a part of the URL's path. */

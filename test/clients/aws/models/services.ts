@@ -2,7 +2,7 @@
 import * as scheduler from '@aws-sdk/client-scheduler';
 import * as sns from '@aws-sdk/client-sns';
 import { onTestFinished } from 'vitest';
-import type { Known } from './cases.js';
+import type { Known } from './cases.ts';
 
 export interface Answer {
   /** The error's name and text. */

@@ -1,8 +1,8 @@
 import type { Target } from '@aws-sdk/client-scheduler';
 import { describe, expect, it } from 'vitest';
-import { arnOf } from '../../eventbridge/rig.js';
-import { at, schedule } from '../../scheduler/rig.js';
-import { DAY, HOUR, MINUTE, useBroker, type Rig } from './rig.js';
+import { arnOf } from '../../eventbridge/rig.ts';
+import { at, schedule } from '../../scheduler/rig.ts';
+import { DAY, HOUR, MINUTE, useBroker, type Rig } from './rig.ts';
 
 const MODES = { strict: await useBroker(true), lenient: await useBroker(false) };
 

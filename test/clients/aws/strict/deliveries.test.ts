@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { arnOf } from '../../eventbridge/rig.js';
-import { at, schedule } from '../../scheduler/rig.js';
-import { HOUR, MINUTE, RoleArn, useBroker, type Rig } from './rig.js';
+import { arnOf } from '../../eventbridge/rig.ts';
+import { at, schedule } from '../../scheduler/rig.ts';
+import { HOUR, MINUTE, RoleArn, useBroker, type Rig } from './rig.ts';
 
 const OPTIONAL = [
   'sqs-dead-letter-retention',

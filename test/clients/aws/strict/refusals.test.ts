@@ -1,9 +1,9 @@
 import type { Target } from '@aws-sdk/client-eventbridge';
 import type { CreateScheduleCommandInput, Target as ScheduleTarget } from '@aws-sdk/client-scheduler';
 import { describe, expect, it } from 'vitest';
-import { arnOf } from '../../eventbridge/rig.js';
-import { schedule } from '../../scheduler/rig.js';
-import { DAY, RoleArn, useBroker, type Rig } from './rig.js';
+import { arnOf } from '../../eventbridge/rig.ts';
+import { schedule } from '../../scheduler/rig.ts';
+import { DAY, RoleArn, useBroker, type Rig } from './rig.ts';
 
 /** AWS accepts these requests, or may. */
 const WARNINGS = [

@@ -1,7 +1,7 @@
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { afterAll, beforeEach } from 'vitest';
-import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.js';
-import { clientsAt, startReceiver } from '../../eventbridge/rig.js';
+import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.ts';
+import { clientsAt, startReceiver } from '../../eventbridge/rig.ts';
 
 export const RoleArn = 'arn:aws:iam::000000000000:role/r';
 export const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000];

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startKit } from '../../test-kit/rig.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
+import { startKit } from '../../test-kit/rig.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
 
 const server = useServer({
   connectors: ['amqp'],

@@ -3,14 +3,14 @@ import { PublishCommand } from '@aws-sdk/client-sns';
 import { SendMessageCommand } from '@aws-sdk/client-sqs';
 import avsc from 'avsc';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { queueArn } from '../../aws/sns-rig.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.js';
-import { SHOP_CONFIG } from '../../../support/console/shop.js';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { queueArn } from '../../aws/sns-rig.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.ts';
+import { SHOP_CONFIG } from '../../../support/console/shop.ts';
 
 const PATIENCE = { timeout: 15_000 };
 

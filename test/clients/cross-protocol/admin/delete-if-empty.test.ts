@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { ApiClient } from '../../../../src/app/cli/client/api-client.js';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
+import { ApiClient } from '../../../../src/app/cli/client/api-client.ts';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
 
 const server = useServer();
 

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { DESCRIPTORS } from '../../../../src/app/serving/connectors.js';
-import { useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { RawMqtt } from '../../../support/protocol-helpers/mqtt-wire.js';
+import { DESCRIPTORS } from '../../../../src/app/serving/connectors.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { RawMqtt } from '../../../support/protocol-helpers/mqtt-wire.ts';
 
 const server = useServer();
 const post = (path: string, body: object) => new AdminApi(server()).call('POST', path, body);

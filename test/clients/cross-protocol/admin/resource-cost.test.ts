@@ -1,7 +1,7 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { ResourceView } from '../../../../src/ops/resources/view.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { useServer } from '../../../support/broker/server.js';
+import { ResourceView } from '../../../../src/ops/resources/view.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { useServer } from '../../../support/broker/server.ts';
 
 const OTHERS = 100;
 

@@ -3,11 +3,11 @@ import { createConnection } from 'node:net';
 import { ReceiveMessageCommand, SendMessageCommand } from '@aws-sdk/client-sqs';
 import { connect } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { AdminApi, pathOf } from '../../../support/protocol-helpers/admin-api.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { AdminApi, pathOf } from '../../../support/protocol-helpers/admin-api.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
 
 const MEMORY = { alone: true, config: { store: { engine: 'memory' } } } as const;
 const WITH_CLOCK = { ...MEMORY, config: { ...MEMORY.config, testApi: { enable: true } } } as const;

@@ -1,11 +1,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../../src/base/clock.js';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { AdminApi, type TopologyJson } from '../../../support/protocol-helpers/admin-api.js';
+import { ManualClock } from '../../../../src/base/clock.ts';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { AdminApi, type TopologyJson } from '../../../support/protocol-helpers/admin-api.ts';
 import { connect } from 'amqplib';
-import { startServer } from '../../../support/broker/server.js';
+import { startServer } from '../../../support/broker/server.ts';
 
 /** A broker whose time stands still. `tick` lets it take one round of samples. */
 async function start(config: object = {}) {

@@ -1,12 +1,12 @@
 import { ReceiveMessageCommand } from '@aws-sdk/client-sqs';
 import { connect, type Channel, type ChannelModel, type GetMessage } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.js';
-import { SHOP_CONFIG } from '../../../support/console/shop.js';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { SdkClients } from '../../../support/protocol-helpers/sdk-clients.ts';
+import { SHOP_CONFIG } from '../../../support/console/shop.ts';
 
 type Typed = readonly (readonly [name: string, type: string, text: string, ...unknown[]])[];
 

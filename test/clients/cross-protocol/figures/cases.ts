@@ -1,24 +1,24 @@
 /* What real clients of each connector do, and the figures that must follow from it. */
 import { expect, onTestFinished } from 'vitest';
-import type { CONNECTORS } from '../../../../src/app/connector-list.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import type { Consumer, Protocol } from '../../../support/uniform-clients/client.js';
-import { eventBridge } from '../../../support/uniform-clients/eventbridge.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { mqtt, mqttShared } from '../../../support/uniform-clients/mqtt.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { throughExchange } from '../../../support/uniform-clients/rabbitmq.js';
-import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.js';
-import { sns } from '../../../support/uniform-clients/sns.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { stomp } from '../../../support/uniform-clients/stomp.js';
-import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { setGroup, ShareMember } from '../../../support/kafka/share-member.js';
-import { bodies, take } from '../problems/scene.js';
-import { SAMPLE_MS, type Stage } from './stage.js';
+import type { CONNECTORS } from '../../../../src/app/connector-list.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import type { Consumer, Protocol } from '../../../support/uniform-clients/client.ts';
+import { eventBridge } from '../../../support/uniform-clients/eventbridge.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt, mqttShared } from '../../../support/uniform-clients/mqtt.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { throughExchange } from '../../../support/uniform-clients/rabbitmq.ts';
+import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.ts';
+import { sns } from '../../../support/uniform-clients/sns.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../../support/uniform-clients/stomp.ts';
+import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup, ShareMember } from '../../../support/kafka/share-member.ts';
+import { bodies, take } from '../problems/scene.ts';
+import { SAMPLE_MS, type Stage } from './stage.ts';
 
 /** Every figure that a resource has, apart from `bytes` and `idleMs`. */
 export type Figures = Json<'ResourceStats'> & { readonly subscriptions?: number };

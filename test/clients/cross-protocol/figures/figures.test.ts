@@ -1,9 +1,9 @@
 // Every figure on the front page, in the lists, on a resource's page and on the map, against what real clients did.
 import { describe, expect, it } from 'vitest';
-import { CONNECTORS } from '../../../../src/app/connector-list.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { CASES, WITHOUT_CASE, type Case, type Figures } from './cases.js';
-import { PATIENTLY, useStages, type Stage } from './stage.js';
+import { CONNECTORS } from '../../../../src/app/connector-list.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { CASES, WITHOUT_CASE, type Case, type Figures } from './cases.ts';
+import { PATIENTLY, useStages, type Stage } from './stage.ts';
 
 const COUNTS = ['ready', 'inFlight', 'delayed'] as const;
 const RATES = ['inRate', 'outRate', 'deadLetterRate'] as const;

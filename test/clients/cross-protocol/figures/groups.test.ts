@@ -1,17 +1,17 @@
 // Blocked messages, the view by group, and the warning of a missing group header.
 import { describe, expect, it } from 'vitest';
-import { CONNECTORS } from '../../../../src/app/connector-list.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import type { Message, Protocol } from '../../../support/uniform-clients/client.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../support/uniform-clients/service-bus.js';
-import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.js';
-import { stomp } from '../../../support/uniform-clients/stomp.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { bodies, take } from '../problems/scene.js';
-import { PATIENTLY, SAMPLE_MS, useStages, type Stage } from './stage.js';
+import { CONNECTORS } from '../../../../src/app/connector-list.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import type { Message, Protocol } from '../../../support/uniform-clients/client.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../support/uniform-clients/service-bus.ts';
+import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../../support/uniform-clients/stomp.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { bodies, take } from '../problems/scene.ts';
+import { PATIENTLY, SAMPLE_MS, useStages, type Stage } from './stage.ts';
 
 interface Ordered {
   readonly protocol: Protocol;

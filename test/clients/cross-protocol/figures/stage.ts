@@ -1,11 +1,11 @@
 /* A broker whose history takes a sample only when a test says so, and real clients of it. `npm run test:cluster` makes it three nodes. */
 import { expect, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../../src/app/index.js';
-import { ManualClock, SystemClock, type Clock } from '../../../../src/base/clock.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import type { Client, Protocol } from '../../../support/uniform-clients/client.js';
-import { useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
+import type { ConfigOverrides } from '../../../../src/app/index.ts';
+import { ManualClock, SystemClock, type Clock } from '../../../../src/base/clock.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import type { Client, Protocol } from '../../../support/uniform-clients/client.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
 
 export type Stage = ReturnType<ReturnType<typeof useStages>>;
 

@@ -12,10 +12,10 @@ import {
   StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { confirm, Hook } from '../../aws/sns-rig.js';
-import { listResources } from '../../../support/protocol-helpers/resources.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { AwsUser, redriveTo } from './clients.js';
+import { confirm, Hook } from '../../aws/sns-rig.ts';
+import { listResources } from '../../../support/protocol-helpers/resources.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { AwsUser, redriveTo } from './clients.ts';
 
 const ACCOUNT = '111122223333';
 

@@ -7,11 +7,11 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.js';
-import { Queues } from '../../aws/aws-server.js';
-import { Topics } from '../../aws/sns-rig.js';
-import { connectClients, type Clients } from '../../gcp/clients.js';
-import { urlOf } from '../../../support/broker/server.js';
+import type { RunningBroker } from '../../../../src/app/index.ts';
+import { Queues } from '../../aws/aws-server.ts';
+import { Topics } from '../../aws/sns-rig.ts';
+import { connectClients, type Clients } from '../../gcp/clients.ts';
+import { urlOf } from '../../../support/broker/server.ts';
 
 /** The AWS SDK in one region and with one access key, for the running test. */
 export class AwsUser {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { collect } from '../../gcp/clients.js';
-import { listResources } from '../../../support/protocol-helpers/resources.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { pubSubClients } from './clients.js';
+import { collect } from '../../gcp/clients.ts';
+import { listResources } from '../../../support/protocol-helpers/resources.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { pubSubClients } from './clients.ts';
 
 describe('Pub/Sub projects as namespaces', () => {
   const server = useServer({

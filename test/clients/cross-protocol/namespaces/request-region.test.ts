@@ -1,9 +1,9 @@
 import { GetTopicAttributesCommand, ListSubscriptionsByTopicCommand } from '@aws-sdk/client-sns';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { silentLog, type Log } from '../../../../src/base/log.js';
-import { confirm, Hook } from '../../aws/sns-rig.js';
-import { startServer, urlOf, useServer } from '../../../support/broker/server.js';
-import { AwsUser, pubSubClients, redriveTo } from './clients.js';
+import { silentLog, type Log } from '../../../../src/base/log.ts';
+import { confirm, Hook } from '../../aws/sns-rig.ts';
+import { startServer, urlOf, useServer } from '../../../support/broker/server.ts';
+import { AwsUser, pubSubClients, redriveTo } from './clients.ts';
 
 const EU = 'eu-west-1:000000000000';
 

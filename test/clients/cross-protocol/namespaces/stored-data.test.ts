@@ -1,15 +1,15 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.js';
-import { configFrom } from '../../../../src/app/read-config.js';
-import { exportStore, importStore } from '../../../../src/app/store/stopped-store.js';
-import { SystemClock } from '../../../../src/base/clock.js';
-import { SystemIds } from '../../../../src/base/ids.js';
-import { silentLog } from '../../../../src/base/log.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { ResourceClient } from '../../../support/protocol-helpers/resources.js';
-import { startServer } from '../../../support/broker/server.js';
-import { AwsUser, pubSubClients } from './clients.js';
+import type { RunningBroker } from '../../../../src/app/index.ts';
+import { configFrom } from '../../../../src/app/read-config.ts';
+import { exportStore, importStore } from '../../../../src/app/store/stopped-store.ts';
+import { SystemClock } from '../../../../src/base/clock.ts';
+import { SystemIds } from '../../../../src/base/ids.ts';
+import { silentLog } from '../../../../src/base/log.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { ResourceClient } from '../../../support/protocol-helpers/resources.ts';
+import { startServer } from '../../../support/broker/server.ts';
+import { AwsUser, pubSubClients } from './clients.ts';
 
 const topic = 'projects/app/topics/orders';
 const subscription = 'projects/app/subscriptions/work';

@@ -1,13 +1,13 @@
 // A consumer that is away for a moment raises no alarm, and hides none.
 import { describe, expect, it } from 'vitest';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import type { Protocol } from '../../../support/uniform-clients/client.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.js';
-import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.js';
-import { bodies, LEASE_MS, STEP_MS, take, useScenes, type Problem } from './scene.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import type { Protocol } from '../../../support/uniform-clients/client.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.ts';
+import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.ts';
+import { bodies, LEASE_MS, STEP_MS, take, useScenes, type Problem } from './scene.ts';
 
 const newScene = useScenes();
 const codesOf = (problems: readonly Problem[]): string[] => problems.map(({ code }) => code);

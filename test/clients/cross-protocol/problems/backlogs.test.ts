@@ -1,9 +1,9 @@
 // When a growing backlog is a problem of its own, and when it stops being one.
 import { describe, expect, it } from 'vitest';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { finish } from './incidents/incident.js';
-import { bodies, take, useScenes, type Problem } from './scene.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { finish } from './incidents/incident.ts';
+import { bodies, take, useScenes, type Problem } from './scene.ts';
 
 const newScene = useScenes();
 const SAMPLE_MS = 10_000;

@@ -1,11 +1,11 @@
 // When a failing delivery ends without a repair, or is no problem. The repairs are among the incidents.
 import { describe, expect, it } from 'vitest';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { subscriptionOf } from '../../../support/uniform-clients/pubsub.js';
-import { metricsOf } from '../../../support/broker/server.js';
-import { callingApi, pushing, webhook, WITH_TARGETS } from './incidents/delivery-failing.js';
-import { bodies, useScenes, type Scene } from './scene.js';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { subscriptionOf } from '../../../support/uniform-clients/pubsub.ts';
+import { metricsOf } from '../../../support/broker/server.ts';
+import { callingApi, pushing, webhook, WITH_TARGETS } from './incidents/delivery-failing.ts';
+import { bodies, useScenes, type Scene } from './scene.ts';
 
 const newScene = useScenes(WITH_TARGETS);
 

@@ -1,7 +1,7 @@
 /* Members of the scene's Kafka group that join and leave when they are told to. */
 import { expect } from 'vitest';
-import { encodeSubscription } from '../../../../src/connectors/kafka/wire/consumer-protocol.js';
-import type { Scene } from './scene.js';
+import { encodeSubscription } from '../../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import type { Scene } from './scene.ts';
 
 export interface GroupMember {
   join(): Promise<void>;

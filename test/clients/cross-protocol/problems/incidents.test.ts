@@ -1,10 +1,10 @@
 // Every problem that is judged by progress, with every connector: cause it, see it named, repair it, and see it go.
 import { describe, expect, it } from 'vitest';
-import { CONNECTORS } from '../../../../src/app/connector-list.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { WATCHED_CODES } from '../../../../src/ops/problems/codes.js';
-import { INCIDENTS, SETTINGS } from './incidents/index.js';
-import { useScenes } from './scene.js';
+import { CONNECTORS } from '../../../../src/app/connector-list.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { WATCHED_CODES } from '../../../../src/ops/problems/codes.ts';
+import { INCIDENTS, SETTINGS } from './incidents/index.ts';
+import { useScenes } from './scene.ts';
 
 const newPlainScene = useScenes();
 

@@ -1,8 +1,8 @@
 // The subscribers of logs: AMQP's streams, and the Events Store.
 import { describe, expect, it } from 'vitest';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { eventsStore } from '../../../support/uniform-clients/native.js';
-import { bodies, take, useScenes } from './scene.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { eventsStore } from '../../../support/uniform-clients/native.ts';
+import { bodies, take, useScenes } from './scene.ts';
 
 const newScene = useScenes();
 

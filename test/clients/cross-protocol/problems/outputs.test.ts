@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { metricsOf } from '../../../support/broker/server.js';
-import { bodies, take, useScenes } from './scene.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { metricsOf } from '../../../support/broker/server.ts';
+import { bodies, take, useScenes } from './scene.ts';
 
 const newScene = useScenes();
 

@@ -1,9 +1,9 @@
 // The rebalances that follow from time-outs, with a coordinator and a node's rounds on a manual clock.
 import { describe, expect, it } from 'vitest';
-import type { JoinResult } from '../../../../src/connectors/kafka/groups/classic/member.js';
-import { encodeSubscription } from '../../../../src/connectors/kafka/wire/consumer-protocol.js';
-import { NodeRounds } from '../../../../src/ops/problems/node-rounds.js';
-import { GroupWorld } from '../../../support/kafka/group-world.js';
+import type { JoinResult } from '../../../../src/connectors/kafka/groups/classic/member.ts';
+import { encodeSubscription } from '../../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import { NodeRounds } from '../../../../src/ops/problems/node-rounds.ts';
+import { GroupWorld } from '../../../support/kafka/group-world.ts';
 
 const WHO = { groupId: 'g', instanceId: null, rackId: null, clientId: 'app', host: '/10.0.0.7' };
 const protocols = [{ name: 'range', metadata: encodeSubscription({ topics: ['t'] }) }];

@@ -1,11 +1,11 @@
 // The refusals that are the same in every protocol. Those for a right are among the incidents.
 import { describe, expect, it } from 'vitest';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { runCli } from '../../../support/broker/cli.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { bodies, useScenes } from './scene.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { runCli } from '../../../support/broker/cli.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { bodies, useScenes } from './scene.ts';
 
 describe('a quota', () => {
   const newScene = useScenes({ quotas: { messagesPerSecond: 1 } });

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { bodies, take, useScenes } from './scene.js';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { bodies, take, useScenes } from './scene.ts';
 
 const rule = (ClientID: string, Channel: string, rights: object) => ({
   ClientID,

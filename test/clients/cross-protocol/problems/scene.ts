@@ -1,13 +1,13 @@
 /* A broker with tracing off, whose clock moves in steps, and real clients of it. */
 import { expect, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../../src/app/index.js';
-import { SystemClock, type Clock } from '../../../../src/base/clock.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import type { Client, Consumer, Delivery, Login, Protocol } from '../../../support/uniform-clients/client.js';
-import { useServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { setGroup, ShareMember } from '../../../support/kafka/share-member.js';
+import type { ConfigOverrides } from '../../../../src/app/index.ts';
+import { SystemClock, type Clock } from '../../../../src/base/clock.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import type { Client, Consumer, Delivery, Login, Protocol } from '../../../support/uniform-clients/client.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup, ShareMember } from '../../../support/kafka/share-member.ts';
 
 export type Problem = Json<'ProblemList'>['problems'][number];
 export type Scene = ReturnType<ReturnType<typeof useScenes>>;

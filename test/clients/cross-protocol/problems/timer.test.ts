@@ -1,14 +1,14 @@
 // Without the test API, only the timer takes samples. `npm run test:cluster` asks a node that leads no partition.
 import { expect, it, onTestFinished } from 'vitest';
-import { ManualClock } from '../../../../src/base/clock.js';
-import type { Json } from '../../../../src/ops/api/responses/json.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { metricsOf, startServer } from '../../../support/broker/server.js';
-import { AdminApi } from '../../../support/protocol-helpers/admin-api.js';
-import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { setGroup, ShareMember } from '../../../support/kafka/share-member.js';
-import { bodies, take } from './scene.js';
+import { ManualClock } from '../../../../src/base/clock.ts';
+import type { Json } from '../../../../src/ops/api/responses/json.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { metricsOf, startServer } from '../../../support/broker/server.ts';
+import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
+import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { setGroup, ShareMember } from '../../../support/kafka/share-member.ts';
+import { bodies, take } from './scene.ts';
 
 it('finds the problems of queues and groups wherever they are led, and names their clients', async () => {
   const clock = new ManualClock(Date.now());

@@ -1,6 +1,6 @@
 import { connect, type Channel, type ConsumeMessage } from 'amqplib';
-import { Inbox } from './inbox.js';
-import type { Consumer, Endpoints, Producer, Received } from './wire.js';
+import { Inbox } from './inbox.ts';
+import type { Consumer, Endpoints, Producer, Received } from './wire.ts';
 
 const CONTENT_TYPE_ATTRIBUTE = 'amqp.content-type';
 const METADATA_HEADER = 'x-kubemq-metadata';

@@ -9,7 +9,7 @@ import {
   SQSClient,
   type Message as SqsMessage,
 } from '@aws-sdk/client-sqs';
-import type { Consumer, Endpoints, Message, Producer, Received } from './wire.js';
+import type { Consumer, Endpoints, Message, Producer, Received } from './wire.ts';
 
 function settings(endpoints: Endpoints) {
   return {

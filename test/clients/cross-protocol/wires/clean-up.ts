@@ -2,7 +2,7 @@ import { DeleteTopicCommand, ListTopicsCommand, SNSClient, type SNSClientConfig 
 import { DeleteQueueCommand, GetQueueUrlCommand, SQSClient, type SQSClientConfig } from '@aws-sdk/client-sqs';
 import { PubSub } from '@google-cloud/pubsub';
 import { connect } from 'amqplib';
-import type { Endpoints } from './wire.js';
+import type { Endpoints } from './wire.ts';
 
 /** Deletes what one queue's producers and consumers created, each with its own SDK. It ignores failures and continues. */
 export async function cleanUp(endpoints: Endpoints, queue: string): Promise<void> {

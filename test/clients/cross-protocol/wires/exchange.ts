@@ -1,5 +1,5 @@
-import { expectedAttribute, expectedMetadata } from './expected.js';
-import type { Consumer, Message, Producer, Received } from './wire.js';
+import { expectedAttribute, expectedMetadata } from './expected.ts';
+import type { Consumer, Message, Producer, Received } from './wire.ts';
 
 /**
  * Passes one message from a producer to a consumer, which receives it, requeues it, receives it again and accepts it. Returns the

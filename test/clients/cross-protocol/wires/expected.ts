@@ -1,4 +1,4 @@
-import type { ConsumerName, Message, ProducerName } from './wire.js';
+import type { ConsumerName, Message, ProducerName } from './wire.ts';
 
 /**
  * What a consumer sees of a message's one attribute: under which name and with which value (the seeds' channel mappings and

@@ -1,10 +1,10 @@
-import { amqpConsumer, amqpProducer } from './amqp.js';
-import { snsProducer, sqsConsumer, sqsProducer } from './aws.js';
-import { nativeConsumer, nativeProducer } from './native.js';
-import { pubsubConsumer, pubsubProducer } from './pubsub.js';
-import type { Consumer, ConsumerName, Endpoints, Producer, ProducerName } from './wire.js';
+import { amqpConsumer, amqpProducer } from './amqp.ts';
+import { snsProducer, sqsConsumer, sqsProducer } from './aws.ts';
+import { nativeConsumer, nativeProducer } from './native.ts';
+import { pubsubConsumer, pubsubProducer } from './pubsub.ts';
+import type { Consumer, ConsumerName, Endpoints, Producer, ProducerName } from './wire.ts';
 
-export * from './wire.js';
+export * from './wire.ts';
 
 type Opener<T> = (endpoints: Endpoints, queue: string) => Promise<T>;
 

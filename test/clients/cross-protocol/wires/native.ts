@@ -1,6 +1,6 @@
-import { NativeClient } from '../../../support/protocol-helpers/native-client.js';
-import { Downstream } from '../../../support/protocol-helpers/native-shapes.js';
-import type { Consumer, Endpoints, Producer } from './wire.js';
+import { NativeClient } from '../../../support/protocol-helpers/native-client.ts';
+import { Downstream } from '../../../support/protocol-helpers/native-shapes.ts';
+import type { Consumer, Endpoints, Producer } from './wire.ts';
 
 export async function nativeProducer(endpoints: Endpoints, queue: string): Promise<Producer> {
   const client = new NativeClient(endpoints.native, 'producer');

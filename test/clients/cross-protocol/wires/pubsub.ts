@@ -1,6 +1,6 @@
 import { PubSub, type Message as PubSubMessage } from '@google-cloud/pubsub';
-import { Inbox } from './inbox.js';
-import type { Consumer, Endpoints, Producer } from './wire.js';
+import { Inbox } from './inbox.ts';
+import type { Consumer, Endpoints, Producer } from './wire.ts';
 
 const ALREADY_EXISTS = 6;
 

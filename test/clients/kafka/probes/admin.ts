@@ -1,5 +1,5 @@
-import { MISSING_TOPIC_ID, type Probe } from '../probe.js';
-import type { Fields } from './requests.js';
+import { MISSING_TOPIC_ID, type Probe } from '../probe.ts';
+import type { Fields } from './requests.ts';
 
 const timeoutMs = 30_000;
 const TOPIC = 2;

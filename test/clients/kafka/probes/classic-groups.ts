@@ -1,6 +1,6 @@
-import { encodeAssignment } from '../../../../src/connectors/kafka/wire/consumer-protocol.js';
-import type { Dialogue, Probe } from '../probe.js';
-import { askOffsets, committing, joinAlone, joining, type Fields } from './requests.js';
+import { encodeAssignment } from '../../../../src/connectors/kafka/wire/consumer-protocol.ts';
+import type { Dialogue, Probe } from '../probe.ts';
+import { askOffsets, committing, joinAlone, joining, type Fields } from './requests.ts';
 
 /** The requests of a member, each with the same identity. */
 async function askAsMember(

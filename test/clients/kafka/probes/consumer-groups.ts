@@ -1,5 +1,5 @@
-import type { Dialogue, Probe } from '../probe.js';
-import { askOffsets, committing, joinAlone, joining, subscribing, type Fields } from './requests.js';
+import type { Dialogue, Probe } from '../probe.ts';
+import { askOffsets, committing, joinAlone, joining, subscribing, type Fields } from './requests.ts';
 
 const beat = (d: Dialogue, label: string, fields: Fields<'ConsumerGroupHeartbeat'>) =>
   d.ask(label, 'ConsumerGroupHeartbeat', 1, { groupId: d.name, memberId: 'first', ...fields });

@@ -1,10 +1,10 @@
-import type { Probe } from '../probe.js';
-import { ADMIN_PROBES } from './admin.js';
-import { CLASSIC_GROUP_PROBES } from './classic-groups.js';
-import { CONSUMER_GROUP_PROBES } from './consumer-groups.js';
-import { RECORD_PROBES } from './records.js';
-import { TOOL_PROBES } from './tools.js';
-import { TRANSACTION_PROBES } from './transactions.js';
+import type { Probe } from '../probe.ts';
+import { ADMIN_PROBES } from './admin.ts';
+import { CLASSIC_GROUP_PROBES } from './classic-groups.ts';
+import { CONSUMER_GROUP_PROBES } from './consumer-groups.ts';
+import { RECORD_PROBES } from './records.ts';
+import { TOOL_PROBES } from './tools.ts';
+import { TRANSACTION_PROBES } from './transactions.ts';
 
 export const PROBES: Readonly<Record<string, Probe>> = {
   ...RECORD_PROBES,

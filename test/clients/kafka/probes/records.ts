@@ -1,7 +1,7 @@
-import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
-import { AT, updateCrc } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { MISSING_TOPIC_ID, type Probe } from '../probe.js';
-import { batchAt, fetching, listing, producing } from './requests.js';
+import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.ts';
+import { AT, updateCrc } from '../../../../src/connectors/kafka/wire/batch/header.ts';
+import { MISSING_TOPIC_ID, type Probe } from '../probe.ts';
+import { batchAt, fetching, listing, producing } from './requests.ts';
 
 function damaged(change: (batch: Buffer) => unknown): Buffer {
   const batch = batchAt([1000, 2000]);

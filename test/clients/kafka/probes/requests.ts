@@ -1,7 +1,7 @@
-import { buildBatch, type BatchOptions } from '../../../../src/connectors/kafka/wire/batch/build.js';
-import type { ApiName, Requests } from '../../../../src/connectors/kafka/wire/codec.js';
-import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.js';
-import type { Dialogue } from '../probe.js';
+import { buildBatch, type BatchOptions } from '../../../../src/connectors/kafka/wire/batch/build.ts';
+import type { ApiName, Requests } from '../../../../src/connectors/kafka/wire/codec.ts';
+import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.ts';
+import type { Dialogue } from '../probe.ts';
 
 export type Fields<Name extends ApiName> = Sparse<Requests[Name]>;
 

@@ -1,9 +1,9 @@
 import { gzipSync } from 'node:zlib';
-import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
-import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { withPayload } from '../../../support/kafka/batches.js';
-import type { Probe } from '../probe.js';
-import { batchAt, producing, subscribing } from './requests.js';
+import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.ts';
+import { BATCH_HEADER_BYTES } from '../../../../src/connectors/kafka/wire/batch/header.ts';
+import { withPayload } from '../../../support/kafka/batches.ts';
+import type { Probe } from '../probe.ts';
+import { batchAt, producing, subscribing } from './requests.ts';
 
 const timeoutMs = 30_000;
 

@@ -1,4 +1,4 @@
-import type { Dialogue, Probe } from '../probe.js';
+import type { Dialogue, Probe } from '../probe.ts';
 import {
   askOffsets,
   batchAt,
@@ -8,7 +8,7 @@ import {
   listing,
   producing,
   type Fields,
-} from './requests.js';
+} from './requests.ts';
 
 interface Producer {
   readonly transactionalId: string;

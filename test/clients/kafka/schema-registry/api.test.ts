@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { metricsOf, startServer, urlOf, useServer } from '../../../support/broker/server.js';
-import { record, registryAt, WITH_REGISTRY } from './registry-client.js';
+import { metricsOf, startServer, urlOf, useServer } from '../../../support/broker/server.ts';
+import { record, registryAt, WITH_REGISTRY } from './registry-client.ts';
 
 const server = useServer({ connectors: ['kafka'], config: WITH_REGISTRY });
 const { ok, refusal, register, call } = registryAt(() => urlOf(server(), 'schema-registry'));

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { record, registryAt, WITH_REGISTRY } from './registry-client.js';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { record, registryAt, WITH_REGISTRY } from './registry-client.ts';
 
 const server = useServer({ connectors: ['kafka'], config: WITH_REGISTRY });
 const at = (path: string) => registryAt(() => urlOf(server(), 'schema-registry') + path);

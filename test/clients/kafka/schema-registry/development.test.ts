@@ -3,13 +3,13 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { readConfig } from '../../../../src/app/read-config.js';
-import { plannedListeners } from '../../../../src/app/serving/listeners.js';
-import { silentLog, type Log } from '../../../../src/base/log.js';
-import { folderWith } from '../../../support/broker/dev.js';
-import { startServer, urlOf } from '../../../support/broker/server.js';
-import { startKafkaKit } from '../kit-rig.js';
-import { record, registryAt } from './registry-client.js';
+import { readConfig } from '../../../../src/app/read-config.ts';
+import { plannedListeners } from '../../../../src/app/serving/listeners.ts';
+import { silentLog, type Log } from '../../../../src/base/log.ts';
+import { folderWith } from '../../../support/broker/dev.ts';
+import { startServer, urlOf } from '../../../support/broker/server.ts';
+import { startKafkaKit } from '../kit-rig.ts';
+import { record, registryAt } from './registry-client.ts';
 
 describe('the port', () => {
   const PORT = 'CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT';

@@ -1,13 +1,13 @@
 /* Asks the broker which checks it accepts for each sample, and writes that as the manual's table. */
-import type { HostedBroker } from '../../../../src/app/testing/hosted-broker.js';
+import type { HostedBroker } from '../../../../src/app/testing/hosted-broker.ts';
 import {
   CALL_FAULT_KINDS,
   FAULT_KINDS,
   FAULT_OPERATIONS,
   type FaultInput,
-} from '../../../../src/core/ports/faults.js';
-import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../../../src/core/ports/observer.js';
-import { openSample, SAMPLES, type Sample } from './samples.js';
+} from '../../../../src/core/ports/faults.ts';
+import { MESSAGE_EVENT_KINDS, type MessageEventKind } from '../../../../src/core/ports/observer.ts';
+import { openSample, SAMPLES, type Sample } from './samples.ts';
 
 export const PAGE = new URL('../../../../docs/reference/faults.md', import.meta.url);
 /** The part of the page that is generated. */

@@ -1,26 +1,26 @@
 /* One resource of each kind that has a channel, and of each variant whose checks differ, with a real client that uses it. */
 import { randomUUID } from 'node:crypto';
-import type { HostedBroker } from '../../../../src/app/testing/hosted-broker.js';
-import { amqp, type AmqpClient } from '../../../support/uniform-clients/amqp.js';
+import type { HostedBroker } from '../../../../src/app/testing/hosted-broker.ts';
+import { amqp, type AmqpClient } from '../../../support/uniform-clients/amqp.ts';
 import type {
   Client,
   Consumer,
   Message,
   Protocol,
   QueueOptions,
-} from '../../../support/uniform-clients/client.js';
-import { eventBridge } from '../../../support/uniform-clients/eventbridge.js';
-import { kafka, KafkaClient } from '../../../support/uniform-clients/kafka.js';
-import { mqtt, mqttShared } from '../../../support/uniform-clients/mqtt.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { exchangeOf, throughExchange } from '../../../support/uniform-clients/rabbitmq.js';
-import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.js';
-import { sns, snsFifo } from '../../../support/uniform-clients/sns.js';
-import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.js';
-import type { NativeClient } from '../../../support/protocol-helpers/native-client.js';
-import type { ReceivedRequest } from '../../../support/protocol-helpers/native-shapes.js';
-import type { Subscription } from '../../../support/protocol-helpers/native-streams.js';
+} from '../../../support/uniform-clients/client.ts';
+import { eventBridge } from '../../../support/uniform-clients/eventbridge.ts';
+import { kafka, KafkaClient } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt, mqttShared } from '../../../support/uniform-clients/mqtt.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { exchangeOf, throughExchange } from '../../../support/uniform-clients/rabbitmq.ts';
+import { serviceBus, serviceBusTopic } from '../../../support/uniform-clients/service-bus.ts';
+import { sns, snsFifo } from '../../../support/uniform-clients/sns.ts';
+import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.ts';
+import type { NativeClient } from '../../../support/protocol-helpers/native-client.ts';
+import type { ReceivedRequest } from '../../../support/protocol-helpers/native-shapes.ts';
+import type { Subscription } from '../../../support/protocol-helpers/native-streams.ts';
 
 /** Where a sample is used. `name` is new for each use. */
 interface Place {

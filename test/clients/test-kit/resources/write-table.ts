@@ -1,9 +1,9 @@
 // `npm run generate -- checks`: writes the table of each resource's faults and events into docs/reference/faults.md.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { formatted } from '../../../../scripts/formatted.js';
-import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.js';
-import { acceptedChecks, PAGE, TABLE, tableRows } from './accepted.js';
+import { formatted } from '../../../../scripts/formatted.ts';
+import { startHostedBroker } from '../../../../src/app/testing/hosted-broker.ts';
+import { acceptedChecks, PAGE, TABLE, tableRows } from './accepted.ts';
 
 const broker = await startHostedBroker({});
 const [head = [], ...rows] = tableRows(await acceptedChecks(broker).finally(() => broker.methods.stop()));

@@ -1,8 +1,8 @@
-import { amqp, type AmqpClient, type AmqpDelivery } from '../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import type { TransactionalClient } from '../../../support/uniform-clients/client.js';
-import { stomp } from '../../../support/uniform-clients/stomp.js';
-import { casesOf, listening, purging, receiving, sending, settling, type Trial } from '../trial.js';
+import { amqp, type AmqpClient, type AmqpDelivery } from '../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import type { TransactionalClient } from '../../../support/uniform-clients/client.ts';
+import { stomp } from '../../../support/uniform-clients/stomp.ts';
+import { casesOf, listening, purging, receiving, sending, settling, type Trial } from '../trial.ts';
 
 const PUSHED = { consuming: { prefetch: 5 } };
 const UNANSWERED = { waits: 'maybe' } as const;

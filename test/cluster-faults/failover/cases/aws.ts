@@ -1,6 +1,6 @@
-import { eventBridge } from '../../../support/uniform-clients/eventbridge.js';
-import { sns, snsFifo } from '../../../support/uniform-clients/sns.js';
-import { sqs, sqsFifo, type SqsClient } from '../../../support/uniform-clients/sqs.js';
+import { eventBridge } from '../../../support/uniform-clients/eventbridge.ts';
+import { sns, snsFifo } from '../../../support/uniform-clients/sns.ts';
+import { sqs, sqsFifo, type SqsClient } from '../../../support/uniform-clients/sqs.ts';
 import {
   casesOf,
   extending,
@@ -11,7 +11,7 @@ import {
   settling,
   SHORT_LEASE_MS,
   type Trial,
-} from '../trial.js';
+} from '../trial.ts';
 
 const queueOf = ({ client, name }: Trial<SqsClient>) => ({ QueueUrl: client.urlOf(name) });
 const fifoQueue = casesOf(sqsFifo, { how: 'FIFO' });

@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
-import { ErrorCode } from '../../../../src/connectors/kafka/wire/errors.js';
-import { requestsTo, type Send } from '../../../support/uniform-clients/kafka-requests.js';
-import { kafka, type KafkaClient } from '../../../support/uniform-clients/kafka.js';
-import { until } from '../../../support/harness/patience.js';
-import { casesOf, LEASE_MS, sending, type Trial } from '../trial.js';
+import { ErrorCode } from '../../../../src/connectors/kafka/wire/errors.ts';
+import { requestsTo, type Send } from '../../../support/uniform-clients/kafka-requests.ts';
+import { kafka, type KafkaClient } from '../../../support/uniform-clients/kafka.ts';
+import { until } from '../../../support/harness/patience.ts';
+import { casesOf, LEASE_MS, sending, type Trial } from '../trial.ts';
 
 const on = casesOf(kafka);
 

@@ -1,10 +1,10 @@
 import { expect } from 'vitest';
-import { encode, Peer } from '../../../support/uniform-clients/amqp10-peer.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import type { Protocol } from '../../../support/uniform-clients/client.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { Downstream, type StreamRequest } from '../../../support/protocol-helpers/native-shapes.js';
-import { casesOf, listening, purging, receiving, sending, settling, type Trial } from '../trial.js';
+import { encode, Peer } from '../../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import type { Protocol } from '../../../support/uniform-clients/client.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { Downstream, type StreamRequest } from '../../../support/protocol-helpers/native-shapes.ts';
+import { casesOf, listening, purging, receiving, sending, settling, type Trial } from '../trial.ts';
 
 const STREAM = { receive: 1, ack: 2, reject: 3, visibility: 4, resend: 5, modified: 6 } as const;
 

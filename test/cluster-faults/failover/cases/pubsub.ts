@@ -1,5 +1,5 @@
-import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.js';
-import { casesOf, extending, purging, receiving, sending, settling, SHORT_LEASE_MS } from '../trial.js';
+import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.ts';
+import { casesOf, extending, purging, receiving, sending, settling, SHORT_LEASE_MS } from '../trial.ts';
 
 const on = casesOf(pubSub);
 const FAR_FUTURE = { seconds: 2 ** 33 };

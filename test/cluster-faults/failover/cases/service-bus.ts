@@ -1,13 +1,13 @@
 import type { ServiceBusSessionReceiver } from '@azure/service-bus';
 import rhea from 'rhea';
 import { expect } from 'vitest';
-import { connectJms } from '../../../support/uniform-clients/jms.js';
+import { connectJms } from '../../../support/uniform-clients/jms.ts';
 import {
   serviceBus,
   serviceBusTopic,
   toDelivery,
   type ServiceBusClient,
-} from '../../../support/uniform-clients/service-bus.js';
+} from '../../../support/uniform-clients/service-bus.ts';
 import {
   casesOf,
   holding,
@@ -18,7 +18,7 @@ import {
   settling,
   type Call,
   type Trial,
-} from '../trial.js';
+} from '../trial.ts';
 
 type BusTrial = Trial<ServiceBusClient>;
 

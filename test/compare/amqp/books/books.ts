@@ -1,8 +1,8 @@
-import { NamedHistory } from '../../../support/history/named-history.js';
-import type { Channel } from '../client.js';
-import { connectionOf, type Message, type Step, type StepOf } from '../steps.js';
-import { Copies, type Copy } from './copies.js';
-import { Definitions, endsSoon, type Queue } from './definitions.js';
+import { NamedHistory } from '../../../support/history/named-history.ts';
+import type { Channel } from '../client.ts';
+import { connectionOf, type Message, type Step, type StepOf } from '../steps.ts';
+import { Copies, type Copy } from './copies.ts';
+import { Definitions, endsSoon, type Queue } from './definitions.ts';
 
 type Settling = 'ack' | 'requeue' | 'reject';
 

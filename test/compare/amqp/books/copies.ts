@@ -2,8 +2,8 @@
  * Follows each copy of a message from queue to queue. Clients do not see a message expire or overflow, so a copy has a set of places
  * in which it may be. It is owed until a rule that the script has chosen may have dropped it, and again once it is delivered.
  */
-import type { NamedHistory } from '../../../support/history/named-history.js';
-import { endsSoon, type Definitions, type Queue } from './definitions.js';
+import type { NamedHistory } from '../../../support/history/named-history.ts';
+import { endsSoon, type Definitions, type Queue } from './definitions.ts';
 
 /** How often a dead letter with several routing keys may multiply between two deliveries. */
 const GENERATIONS_MAX = 3;

@@ -1,5 +1,5 @@
 /* The queues and exchanges that a server has confirmed, and where they take a message. */
-import type { StepOf, Table } from '../steps.js';
+import type { StepOf, Table } from '../steps.ts';
 
 /** From this time to live on, a message outlasts its script. */
 const LONG_MS = 60_000;

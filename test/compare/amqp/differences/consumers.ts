@@ -1,6 +1,6 @@
-import type { Difference } from '../../suite.js';
-import { differingObservers, mapLines } from '../../views.js';
-import { stepsOf, type Step } from '../steps.js';
+import type { Difference } from '../../suite.ts';
+import { differingObservers, mapLines } from '../../views.ts';
+import { stepsOf, type Step } from '../steps.ts';
 import {
   deliveredFrom,
   differingQueues,
@@ -18,7 +18,7 @@ import {
   readyOf,
   surplusOf,
   type Seen,
-} from './situation.js';
+} from './situation.ts';
 
 /** Whether the queues differ only in how far each has got with its deliveries. */
 function differsInProgress(seen: Seen): boolean {

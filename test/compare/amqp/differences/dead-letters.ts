@@ -1,7 +1,7 @@
-import { withoutCc } from '../../../clients/amqp/rabbitmq-differences.js';
-import type { Difference } from '../../suite.js';
-import { differingObservers, mapLines } from '../../views.js';
-import { stepsOf, type Step } from '../steps.js';
+import { withoutCc } from '../../../clients/amqp/rabbitmq-differences.ts';
+import type { Difference } from '../../suite.ts';
+import { differingObservers, mapLines } from '../../views.ts';
+import { stepsOf, type Step } from '../steps.ts';
 import {
   differingQueues,
   expires,
@@ -13,7 +13,7 @@ import {
   messagesOf,
   pairOf,
   volumeOf,
-} from './situation.js';
+} from './situation.ts';
 
 const asFirstDelivery = (line: string): string =>
   line.replace(/x-delivery-count:l\d+, /, '').replace(/ redelivered$/, '');

@@ -1,7 +1,7 @@
 /* What message groups are documented to change. Only the variations give a queue groups. */
-import type { Difference } from '../../suite.js';
-import type { Step } from '../steps.js';
-import { has, hasSameMessages, isConfinedTo, type Seen } from './situation.js';
+import type { Difference } from '../../suite.ts';
+import type { Step } from '../steps.ts';
+import { has, hasSameMessages, isConfinedTo, type Seen } from './situation.ts';
 
 function hasRedelivered({ reference, polymq }: Seen, queue: string): boolean {
   return [reference, polymq]

@@ -1,12 +1,12 @@
 /* Where a script may differ from RabbitMQ 4.2, or a cluster from one node, and why. */
-import type { Difference } from '../../suite.js';
-import type { Step } from '../steps.js';
-import { CONSUMER_DIFFERENCES, SHARED_PREFETCH } from './consumers.js';
-import { DEAD_LETTER_DIFFERENCES } from './dead-letters.js';
-import { GROUP_DIFFERENCES } from './groups.js';
-import { QUEUE_DIFFERENCES } from './queues.js';
-import { ROUTING_DIFFERENCES } from './routing.js';
-import { TRANSACTION_DIFFERENCES } from './transactions.js';
+import type { Difference } from '../../suite.ts';
+import type { Step } from '../steps.ts';
+import { CONSUMER_DIFFERENCES, SHARED_PREFETCH } from './consumers.ts';
+import { DEAD_LETTER_DIFFERENCES } from './dead-letters.ts';
+import { GROUP_DIFFERENCES } from './groups.ts';
+import { QUEUE_DIFFERENCES } from './queues.ts';
+import { ROUTING_DIFFERENCES } from './routing.ts';
+import { TRANSACTION_DIFFERENCES } from './transactions.ts';
 
 /** Rewrites apply in this order. The order of deliveries is compared only after their headers have been rewritten. */
 export const SCRIPT_DIFFERENCES: readonly Difference<Step>[] = [

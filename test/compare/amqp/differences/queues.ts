@@ -1,7 +1,7 @@
-import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.js';
-import type { Difference, View } from '../../suite.js';
-import { mapLines } from '../../views.js';
-import { stepsOf, type Step } from '../steps.js';
+import { AMQP_LIMITS } from '../../../../src/connectors/amqp/config.ts';
+import type { Difference, View } from '../../suite.ts';
+import { mapLines } from '../../views.ts';
+import { stepsOf, type Step } from '../steps.ts';
 import {
   differsOnlyInQueues,
   expires,
@@ -15,7 +15,7 @@ import {
   settingsOf,
   volumeOf,
   type Seen,
-} from './situation.js';
+} from './situation.ts';
 
 /** The publishes of the last step that only this view has had refused. A failed commit counts as one. */
 function refusedOnlyIn(view: View, other: View): string[] {

@@ -1,5 +1,5 @@
-import type { Difference } from '../../suite.js';
-import type { Step } from '../steps.js';
+import type { Difference } from '../../suite.ts';
+import type { Step } from '../steps.ts';
 
 export const ROUTING_DIFFERENCES: readonly Difference<Step>[] = [
   {

@@ -1,8 +1,8 @@
 /* What the entries in this folder ask about a script and its views. */
-import type { Outcome, View } from '../../suite.js';
-import { differingObservers, mapLines } from '../../views.js';
-import type { Situation } from '../client-channel.js';
-import { SHORT_TTL_MS, stepsOf, type Message, type Step, type Table } from '../steps.js';
+import type { Outcome, View } from '../../suite.ts';
+import { differingObservers, mapLines } from '../../views.ts';
+import type { Situation } from '../client-channel.ts';
+import { SHORT_TTL_MS, stepsOf, type Message, type Step, type Table } from '../steps.ts';
 
 export type Seen = Outcome<Step>;
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Difference } from '../../suite.js';
-import { differingObservers } from '../../views.js';
-import { stepsOf, type Step } from '../steps.js';
-import { hasMet, hasSameMessages, isConfinedTo, isLimited, readyOf } from './situation.js';
+import type { Difference } from '../../suite.ts';
+import { differingObservers } from '../../views.ts';
+import { stepsOf, type Step } from '../steps.ts';
+import { hasMet, hasSameMessages, isConfinedTo, isLimited, readyOf } from './situation.ts';
 
 /** The index of the first publish that the last step, a commit, belongs to. -1 if there is none. */
 function firstUncommitted(steps: readonly Step[], channel: number): number {

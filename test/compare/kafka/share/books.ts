@@ -1,11 +1,11 @@
-import { NamedHistory } from '../../../support/history/named-history.js';
-import type { Stored } from '../books.js';
-import type { Context } from '../context.js';
-import { MEMBER_TIMEOUT_MS } from '../members.js';
-import type { DeadLetters } from './dead-letters.js';
-import { DEAD_LETTERS, LOCK, WINDOW, type Settings } from './settings.js';
-import { Starts } from './starts.js';
-import { DEAD_LETTER_TOPIC, type AckType } from './steps.js';
+import { NamedHistory } from '../../../support/history/named-history.ts';
+import type { Stored } from '../books.ts';
+import type { Context } from '../context.ts';
+import { MEMBER_TIMEOUT_MS } from '../members.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import { DEAD_LETTERS, LOCK, WINDOW, type Settings } from './settings.ts';
+import { Starts } from './starts.ts';
+import { DEAD_LETTER_TOPIC, type AckType } from './steps.ts';
 
 export const LOW_LIMIT = 'record limit below the deleted records of a batch';
 

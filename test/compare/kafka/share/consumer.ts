@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeName, PATIENCE_MS, type Client } from '../client.js';
-import { groupBy, type Context } from '../context.js';
-import { readFetched } from '../records.js';
-import type { StepOf } from '../steps.js';
-import type { ShareBooks } from './books.js';
+import { codeName, PATIENCE_MS, type Client } from '../client.ts';
+import { groupBy, type Context } from '../context.ts';
+import { readFetched } from '../records.ts';
+import type { StepOf } from '../steps.ts';
+import type { ShareBooks } from './books.ts';
 import {
   CLOSING_EPOCH,
   ShareSession,
@@ -12,8 +12,8 @@ import {
   type Acquired,
   type Exchange,
   type FetchFields,
-} from './sessions.js';
-import type { Settings } from './settings.js';
+} from './sessions.ts';
+import type { Settings } from './settings.ts';
 
 /** Kafka loads a partition's state, and releases the records of a closed session, in the background. */
 const BACKGROUND_MS = { fast: 40, slow: 400 };

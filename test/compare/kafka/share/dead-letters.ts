@@ -1,10 +1,10 @@
-import type { History } from '../../../support/history/history.js';
-import { audit, type Claim } from '../../../support/history/named-history.js';
-import type { View } from '../../suite.js';
-import { topicOf, type Context } from '../context.js';
-import { fetchFrom } from '../readers.js';
-import { readFetched } from '../records.js';
-import { DEAD_LETTER_TOPIC } from './steps.js';
+import type { History } from '../../../support/history/history.ts';
+import { audit, type Claim } from '../../../support/history/named-history.ts';
+import type { View } from '../../suite.ts';
+import { topicOf, type Context } from '../context.ts';
+import { fetchFrom } from '../readers.ts';
+import { readFetched } from '../records.ts';
+import { DEAD_LETTER_TOPIC } from './steps.ts';
 
 /** After a reset, a record can become a dead letter again, so equal names are counted. */
 function numbered(names: readonly string[]): string[] {

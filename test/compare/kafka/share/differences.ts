@@ -1,9 +1,9 @@
 /* The intended differences of share groups. The clients' own books add the facts by which each is told from a fault. */
-import type { Difference, Outcome } from '../../suite.js';
-import { differingObservers } from '../../views.js';
-import { adopting, partsAt } from '../matching.js';
-import type { Step } from '../steps.js';
-import { LOW_LIMIT } from './books.js';
+import type { Difference, Outcome } from '../../suite.ts';
+import { differingObservers } from '../../views.ts';
+import { adopting, partsAt } from '../matching.ts';
+import type { Step } from '../steps.ts';
+import { LOW_LIMIT } from './books.ts';
 
 /** A line of `describeOffsets`. */
 function parseOffsets(line: string) {

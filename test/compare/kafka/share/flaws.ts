@@ -1,9 +1,9 @@
 /* Requests that a broker must refuse. None of them may change a record's state. */
-import { codeName } from '../client.js';
-import { partitionOf, topicOf } from '../context.js';
-import type { GroupParts } from './consumer.js';
-import type { HeartbeatFields, Member, ShareMembers } from './members.js';
-import { CLOSING_EPOCH, type FetchFields, type ShareSession } from './sessions.js';
+import { codeName } from '../client.ts';
+import { partitionOf, topicOf } from '../context.ts';
+import type { GroupParts } from './consumer.ts';
+import type { HeartbeatFields, Member, ShareMembers } from './members.ts';
+import { CLOSING_EPOCH, type FetchFields, type ShareSession } from './sessions.ts';
 
 const UNKNOWN_ID = 'AgICAgICAgICAgICAgICAg';
 

@@ -3,15 +3,15 @@
  * - A change of the isolation level after the first fetch, because a broker may skip aborted records early or late.
  * - Transactions in the compacted topic, because a broker chooses when it removes their markers.
  */
-import type { Random } from '../../../support/harness/random.js';
-import { COMPACTED_TOPIC } from '../cleanup.js';
-import { topicOf } from '../context.js';
-import { TIMES } from '../records.js';
-import { PARTITIONS_MAX, Sketch } from '../sketch.js';
-import type { Step } from '../steps.js';
-import { FLAWS } from './flaws.js';
-import { DEAD_LETTERS, ISOLATION, LIMIT, LOCK, RESET, WINDOW } from './settings.js';
-import { ACK_TYPES, DEAD_LETTER_TOPIC } from './steps.js';
+import type { Random } from '../../../support/harness/random.ts';
+import { COMPACTED_TOPIC } from '../cleanup.ts';
+import { topicOf } from '../context.ts';
+import { TIMES } from '../records.ts';
+import { PARTITIONS_MAX, Sketch } from '../sketch.ts';
+import type { Step } from '../steps.ts';
+import { FLAWS } from './flaws.ts';
+import { DEAD_LETTERS, ISOLATION, LIMIT, LOCK, RESET, WINDOW } from './settings.ts';
+import { ACK_TYPES, DEAD_LETTER_TOPIC } from './steps.ts';
 
 const MEMBERS = ['m1', 'm2', 'm3'];
 const COPIES = 'errors.deadletterqueue.copy.record.enable';

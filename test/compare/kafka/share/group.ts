@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { History } from '../../../support/history/history.js';
-import type { Patience } from '../../../support/harness/patience.js';
-import { topicOf, type Context } from '../context.js';
-import type { Producers } from '../producers.js';
-import type { Step, StepOf } from '../steps.js';
-import { ShareBooks } from './books.js';
-import type { GroupParts, ShareConsumer } from './consumer.js';
-import type { DeadLetters } from './dead-letters.js';
-import { sendFlawed } from './flaws.js';
-import { ShareMembers, type Member } from './members.js';
-import { deleteGroup, deleteOffsets, describeOffsets, resetOffset } from './offsets.js';
-import type { Ack } from './sessions.js';
-import { DEAD_LETTERS, LOCK, LOCK_MS_MIN, Settings, WINDOW } from './settings.js';
-import { DEAD_LETTER_TOPIC } from './steps.js';
+import type { History } from '../../../support/history/history.ts';
+import type { Patience } from '../../../support/harness/patience.ts';
+import { topicOf, type Context } from '../context.ts';
+import type { Producers } from '../producers.ts';
+import type { Step, StepOf } from '../steps.ts';
+import { ShareBooks } from './books.ts';
+import type { GroupParts, ShareConsumer } from './consumer.ts';
+import type { DeadLetters } from './dead-letters.ts';
+import { sendFlawed } from './flaws.ts';
+import { ShareMembers, type Member } from './members.ts';
+import { deleteGroup, deleteOffsets, describeOffsets, resetOffset } from './offsets.ts';
+import type { Ack } from './sessions.ts';
+import { DEAD_LETTERS, LOCK, LOCK_MS_MIN, Settings, WINDOW } from './settings.ts';
+import { DEAD_LETTER_TOPIC } from './steps.ts';
 
 const SHORT_LOCK_MS = { fast: LOCK_MS_MIN, slow: 4 * LOCK_MS_MIN };
 /** A broker's timer may be late. */

@@ -1,10 +1,10 @@
-import type { Requests } from '../../../../src/connectors/kafka/wire/codec.js';
-import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.js';
-import { codeName, until } from '../client.js';
-import { topicOf } from '../context.js';
-import type { StepOf } from '../steps.js';
-import { ShareConsumer, type GroupParts } from './consumer.js';
-import { SESSION_TIMEOUT } from './settings.js';
+import type { Requests } from '../../../../src/connectors/kafka/wire/codec.ts';
+import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.ts';
+import { codeName, until } from '../client.ts';
+import { topicOf } from '../context.ts';
+import type { StepOf } from '../steps.ts';
+import { ShareConsumer, type GroupParts } from './consumer.ts';
+import { SESSION_TIMEOUT } from './settings.ts';
 
 const LEAVING_EPOCH = -1;
 const SHORT_TIMEOUT_MS = 300;

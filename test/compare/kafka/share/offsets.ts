@@ -1,9 +1,9 @@
 /* The admin requests for a share group's start offsets. */
-import { codeName } from '../client.js';
-import { partitionOf, topicOf } from '../context.js';
-import type { StepOf } from '../steps.js';
-import { offsetBack } from '../topics.js';
-import type { GroupParts } from './consumer.js';
+import { codeName } from '../client.ts';
+import { partitionOf, topicOf } from '../context.ts';
+import type { StepOf } from '../steps.ts';
+import { offsetBack } from '../topics.ts';
+import type { GroupParts } from './consumer.ts';
 
 export async function describeOffsets({ context, name, books, settings }: GroupParts): Promise<void> {
   const { groups } = await context.coordinate([context.admin, name], 'DescribeShareGroupOffsets', 1, {

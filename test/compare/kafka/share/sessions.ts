@@ -1,8 +1,8 @@
-import type { Requests } from '../../../../src/connectors/kafka/wire/codec.js';
-import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.js';
-import { codeName, type Answer, type Client } from '../client.js';
-import { groupBy, partitionOf, topicOf, type Context } from '../context.js';
-import { ACK_TYPES, type AckType } from './steps.js';
+import type { Requests } from '../../../../src/connectors/kafka/wire/codec.ts';
+import type { Sparse } from '../../../../src/connectors/kafka/wire/schema.ts';
+import { codeName, type Answer, type Client } from '../client.ts';
+import { groupBy, partitionOf, topicOf, type Context } from '../context.ts';
+import { ACK_TYPES, type AckType } from './steps.ts';
 
 export const CLOSING_EPOCH = -1;
 

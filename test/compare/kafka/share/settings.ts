@@ -1,7 +1,7 @@
-import { codeName } from '../client.js';
-import type { Context } from '../context.js';
-import { MEMBER_TIMEOUT_MS } from '../members.js';
-import { alterSettings } from '../topics.js';
+import { codeName } from '../client.ts';
+import type { Context } from '../context.ts';
+import { MEMBER_TIMEOUT_MS } from '../members.ts';
+import { alterSettings } from '../topics.ts';
 
 export const LOCK = 'share.record.lock.duration.ms';
 export const SESSION_TIMEOUT = 'share.session.timeout.ms';

@@ -1,6 +1,6 @@
-import { partitionOf, topicOf, type Context } from '../context.js';
-import { EARLIEST, LATEST, listOffset } from '../topics.js';
-import { RESET, type Settings } from './settings.js';
+import { partitionOf, topicOf, type Context } from '../context.ts';
+import { EARLIEST, LATEST, listOffset } from '../topics.ts';
+import { RESET, type Settings } from './settings.ts';
 
 /** That of the generator's `by_duration`. */
 const RESET_DURATION_MS = 3_600_000;

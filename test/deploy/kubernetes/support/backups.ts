@@ -1,9 +1,9 @@
 import { expect } from 'vitest';
 import { parse } from 'yaml';
-import { codeOf } from '../../../manual/blocks.js';
-import { Ledger } from './ledger.js';
-import { Release } from './release.js';
-import { eventually } from './target.js';
+import { codeOf } from '../../../manual/blocks.ts';
+import { Ledger } from './ledger.ts';
+import { Release } from './release.ts';
+import { eventually } from './target.ts';
 
 const [CLAIM = ''] = codeOf('docs/kubernetes.md', 'kind: PersistentVolumeClaim');
 const claim: string = parse(CLAIM).metadata.name;

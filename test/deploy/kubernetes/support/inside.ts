@@ -1,8 +1,8 @@
 // A Kafka client in a pod. The image has no such client, so the test brings kafkajs, which has no dependencies.
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
-import type { Namespace } from './namespace.js';
-import { PROJECT, TARGET, WAIT_SECONDS } from './target.js';
+import type { Namespace } from './namespace.ts';
+import { PROJECT, TARGET, WAIT_SECONDS } from './target.ts';
 
 const POD = {
   apiVersion: 'v1',

@@ -1,14 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import type { Client, Endpoint, Protocol } from '../../../support/uniform-clients/client.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { History } from '../../../support/history/history.js';
-import { eventually } from './target.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import type { Client, Endpoint, Protocol } from '../../../support/uniform-clients/client.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { History } from '../../../support/history/history.ts';
+import { eventually } from './target.ts';
 
 const PROTOCOLS: readonly Protocol[] = [sqs, pubSub, amqp, kafka, mqtt, serviceBus, native];
 const PAUSE_MS = 500;

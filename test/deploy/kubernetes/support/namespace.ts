@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach } from 'vitest';
-import { eventually, run, WAIT_SECONDS } from './target.js';
+import { eventually, run, WAIT_SECONDS } from './target.ts';
 
 /** A namespace that enforces Pod Security `restricted`. It exists while the tests of the calling `describe` run. */
 export class Namespace {

@@ -2,12 +2,12 @@ import { execFileSync } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, onTestFinished } from 'vitest';
-import { RELEASE } from '../../../../scripts/build-release.js';
-import { codeOf } from '../../../manual/blocks.js';
-import type { Endpoint } from '../../../support/uniform-clients/client.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import type { Namespace } from './namespace.js';
-import { CHART, eventually, imageValues, nodeAddress, PROJECT, run, TARGET, WAIT_SECONDS } from './target.js';
+import { RELEASE } from '../../../../scripts/build-release.ts';
+import { codeOf } from '../../../manual/blocks.ts';
+import type { Endpoint } from '../../../support/uniform-clients/client.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import type { Namespace } from './namespace.ts';
+import { CHART, eventually, imageValues, nodeAddress, PROJECT, run, TARGET, WAIT_SECONDS } from './target.ts';
 
 /** Small enough for two clusters on a node with two cores. */
 export const SMALL = { requests: { cpu: '100m', memory: '256Mi' } };

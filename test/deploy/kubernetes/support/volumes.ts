@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { Release } from './release.js';
+import type { Release } from './release.ts';
 
 /** Expects the upgrade to set the claims to `size`. If their storage class forbids that, as kind's does, it must fail and say why. */
 export async function expectGrowth(

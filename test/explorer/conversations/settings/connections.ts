@@ -3,14 +3,14 @@
  * expiration of ids must make no difference to an active client. `test/clients/cross-protocol/silent-clients.test.ts` has the other clients.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { bodies, check, messages, words, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { bodies, check, messages, words, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 /** Differs from each default, and is longer than a script may take. */
 const SILENCE_SECONDS = 400;

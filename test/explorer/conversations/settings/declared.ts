@@ -1,14 +1,14 @@
 /* The settings that list resources. The scripts have the fields of each kind, so here a message only has to find them. */
 import { fileURLToPath } from 'node:url';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import { pubSub as gcp } from '../../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { kafkaWire, ShareConsumer } from '../../clients/kafka-share.js';
-import { messages, refuses, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import { pubSub as gcp } from '../../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { kafkaWire, ShareConsumer } from '../../clients/kafka-share.ts';
+import { messages, refuses, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 export const holds = (t: Talk, channel: string, count: number): Promise<void> =>
   t.world.until(`${count} messages in ${channel}`, async () => (await t.count(channel)) === count);

@@ -1,17 +1,17 @@
 /* The settings that give resources their defaults, and messages their form and their place. */
-import { amqp, type AmqpDelivery } from '../../../support/uniform-clients/amqp.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { pubSub as gcp, subscriptionOf, topicOf } from '../../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { openStomp } from '../../../support/uniform-clients/stomp-session.js';
-import { stomp } from '../../../support/uniform-clients/stomp.js';
-import { kafkaWire } from '../../clients/kafka-share.js';
-import { MINUTE_MS } from '../../script.js';
-import { silentMembers } from '../share-groups.js';
-import { check, contains, messages, refuses, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { amqp, type AmqpDelivery } from '../../../support/uniform-clients/amqp.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { pubSub as gcp, subscriptionOf, topicOf } from '../../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { openStomp } from '../../../support/uniform-clients/stomp-session.ts';
+import { stomp } from '../../../support/uniform-clients/stomp.ts';
+import { kafkaWire } from '../../clients/kafka-share.ts';
+import { MINUTE_MS } from '../../script.ts';
+import { silentMembers } from '../share-groups.ts';
+import { check, contains, messages, refuses, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 const ACCOUNT = '123456789012';
 const OTHER_VHOST = 'other';

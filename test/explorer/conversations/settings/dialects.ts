@@ -2,20 +2,20 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import rhea from 'rhea';
 import type { WebSocket } from 'ws';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import { encode } from '../../../support/uniform-clients/amqp10-peer.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { sns } from '../../../support/uniform-clients/sns.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { openStomp } from '../../../support/uniform-clients/stomp-session.js';
-import { stompWs } from '../../../support/uniform-clients/stomp.js';
-import { check, messages, refuses, type Talk } from '../talk.js';
-import { holds } from './declared.js';
-import { notification } from './defaults.js';
-import { checkHeld } from './limits.js';
-import { probe, type Probe } from './probe.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import { encode } from '../../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { sns } from '../../../support/uniform-clients/sns.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { openStomp } from '../../../support/uniform-clients/stomp-session.ts';
+import { stompWs } from '../../../support/uniform-clients/stomp.ts';
+import { check, messages, refuses, type Talk } from '../talk.ts';
+import { holds } from './declared.ts';
+import { notification } from './defaults.ts';
+import { checkHeld } from './limits.ts';
+import { probe, type Probe } from './probe.ts';
 
 async function consumerTimeout(t: Talk): Promise<void> {
   const client = await t.world.connect(amqp);

@@ -1,12 +1,12 @@
-import type { Conversation } from '../talk.js';
-import { CONNECTIONS, NATIVE_CONNECTIONS } from './connections.js';
-import { DECLARED } from './declared.js';
-import { DEFAULTS } from './defaults.js';
-import { DIALECTS } from './dialects.js';
-import { FULL_DISK, LIMITS, RATES } from './limits.js';
-import { sharingBroker } from './probe.js';
-import { REQUESTS } from './requests.js';
-import { SERVICES } from './services.js';
+import type { Conversation } from '../talk.ts';
+import { CONNECTIONS, NATIVE_CONNECTIONS } from './connections.ts';
+import { DECLARED } from './declared.ts';
+import { DEFAULTS } from './defaults.ts';
+import { DIALECTS } from './dialects.ts';
+import { FULL_DISK, LIMITS, RATES } from './limits.ts';
+import { sharingBroker } from './probe.ts';
+import { REQUESTS } from './requests.ts';
+import { SERVICES } from './services.ts';
 
 export const PROBES = {
   limits: LIMITS,

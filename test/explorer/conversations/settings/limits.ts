@@ -1,19 +1,19 @@
 /* The limits on the size of a message, on the messages that a consumer holds, and on those that the broker keeps. */
 import { generate } from 'mqtt-packet';
-import { amqp } from '../../../support/uniform-clients/amqp.js';
-import type { Client, Protocol } from '../../../support/uniform-clients/client.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { encodePublish } from '../../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, persistent } from '../../../support/uniform-clients/mqtt.js';
-import { eventsStore, native } from '../../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { takeFromLog } from '../../clients/translate.js';
-import { countQueues } from '../../invariants.js';
-import { MINUTE_MS } from '../../script.js';
-import { bodies, check, messages, refuses, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { amqp } from '../../../support/uniform-clients/amqp.ts';
+import type { Client, Protocol } from '../../../support/uniform-clients/client.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { encodePublish } from '../../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, persistent } from '../../../support/uniform-clients/mqtt.ts';
+import { eventsStore, native } from '../../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { takeFromLog } from '../../clients/translate.ts';
+import { countQueues } from '../../invariants.ts';
+import { MINUTE_MS } from '../../script.ts';
+import { bodies, check, messages, refuses, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 const KIB = 1024;
 const TOO_LARGE = /large|size|exceed|long|413/i;

@@ -1,5 +1,5 @@
 /* The broker's settings that affect messages. Each probe sets some, and fails if the broker behaves as it does without them. */
-import { setting, type Conversation, type Talk } from '../talk.js';
+import { setting, type Conversation, type Talk } from '../talk.ts';
 
 type Value = string | number | boolean | object;
 /** Gives a value that contains the address of the server whose requests `Talk.requests` returns. */

@@ -1,12 +1,12 @@
 /* How long a command waits for its reply, and how many commands may wait. */
 import type { EventContext } from 'rhea';
-import { encode } from '../../../support/uniform-clients/amqp10-peer.js';
-import { amqp10 } from '../../../support/uniform-clients/amqp10.js';
-import { mqtt } from '../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../support/uniform-clients/native.js';
-import type { ReceivedRequest } from '../../../support/protocol-helpers/native-shapes.js';
-import { check, refuses, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { encode } from '../../../support/uniform-clients/amqp10-peer.ts';
+import { amqp10 } from '../../../support/uniform-clients/amqp10.ts';
+import { mqtt } from '../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../support/uniform-clients/native.ts';
+import type { ReceivedRequest } from '../../../support/protocol-helpers/native-shapes.ts';
+import { check, refuses, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 const COMMANDS = { subscribeType: 3, requestType: 1 };
 const TIMEOUT_SECONDS = 10 * 60;

@@ -1,12 +1,12 @@
 /* The settings that name another service, for which the explorer's own HTTP server stands in, or a cloud's region or project. */
 import { SNS } from '@aws-sdk/client-sns';
-import { arnOf, openAws } from '../../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../../support/uniform-clients/eventbridge.js';
-import { kafka } from '../../../support/uniform-clients/kafka.js';
-import { pubSub } from '../../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../../support/uniform-clients/sqs.js';
-import { check, contains, messages, type Talk } from '../talk.js';
-import { probe, type Probe } from './probe.js';
+import { arnOf, openAws } from '../../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../../support/uniform-clients/eventbridge.ts';
+import { kafka } from '../../../support/uniform-clients/kafka.ts';
+import { pubSub } from '../../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../../support/uniform-clients/sqs.ts';
+import { check, contains, messages, type Talk } from '../talk.ts';
+import { probe, type Probe } from './probe.ts';
 
 const SCHEMA = JSON.stringify({ type: 'record', name: 'Order', fields: [{ name: 'n', type: 'string' }] });
 const SCHEMA_PATH = 'registry/schemas/ids/7';

@@ -1,9 +1,9 @@
 /* The systems that applications build within one protocol. Each takes the kind of its main resource. */
-import { ABILITIES } from '../../model/abilities.js';
-import { KINDS } from '../../model/kinds/index.js';
-import { DURATIONS } from '../../model/model.js';
-import type { Settings } from '../../script.js';
-import { GENERATED_KINDS, type Builder } from '../builder.js';
+import { ABILITIES } from '../../model/abilities.ts';
+import { KINDS } from '../../model/kinds/index.ts';
+import { DURATIONS } from '../../model/model.ts';
+import type { Settings } from '../../script.ts';
+import { GENERATED_KINDS, type Builder } from '../builder.ts';
 import {
   disturb,
   entryOf,
@@ -16,7 +16,7 @@ import {
   subscribe,
   subscribeAll,
   SUBSCRIBERS,
-} from '../exercise.js';
+} from '../exercise.ts';
 
 /** The topic that a subscription needs. */
 export function parentFor(b: Builder, kind: string): Settings {

@@ -1,19 +1,19 @@
-import { CONVERSATIONS } from '../../conversations/index.js';
-import { QUOTA_SETTINGS } from '../../model/capped.js';
-import { VERSION_SETTING } from '../../model/rabbitmq.js';
-import type { Setup } from '../../script.js';
-import { GENERATED_KINDS, type Builder } from '../builder.js';
-import { SUBSCRIBERS } from '../exercise.js';
-import * as applications from './applications.js';
-import * as options from './options.js';
-import { QUOTA_VARIETIES, quotas } from './quotas.js';
-import * as races from './races.js';
-import * as rare from './rare-options.js';
-import * as routes from './routes.js';
-import { SHARE_VARIETIES, shareGroups } from './shares.js';
-import { GROUPS, states } from './states.js';
-import { versions } from './versions.js';
-import { everyEnd, WAYS } from './ways.js';
+import { CONVERSATIONS } from '../../conversations/index.ts';
+import { QUOTA_SETTINGS } from '../../model/capped.ts';
+import { VERSION_SETTING } from '../../model/rabbitmq.ts';
+import type { Setup } from '../../script.ts';
+import { GENERATED_KINDS, type Builder } from '../builder.ts';
+import { SUBSCRIBERS } from '../exercise.ts';
+import * as applications from './applications.ts';
+import * as options from './options.ts';
+import { QUOTA_VARIETIES, quotas } from './quotas.ts';
+import * as races from './races.ts';
+import * as rare from './rare-options.ts';
+import * as routes from './routes.ts';
+import { SHARE_VARIETIES, shareGroups } from './shares.ts';
+import { GROUPS, states } from './states.ts';
+import { versions } from './versions.ts';
+import { everyEnd, WAYS } from './ways.ts';
 
 export interface Shape {
   /** Such as `workQueue sqs-queue`. */

@@ -1,12 +1,12 @@
 /* Systems for the options that have an effect only together with certain messages or steps. */
-import { COLOURS, filtersIn, SIZES, TOTALS } from '../../model/filters.js';
-import { TOPIC_KEYS } from '../../model/kinds/amqp-links.js';
-import { TIMES } from '../../model/kinds/kafka-times.js';
-import { CORRELATED_FIELDS } from '../../model/kinds/service-bus-rules.js';
-import { DAY_MINUTES, type Attribute, type Message, type Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { entryOf, ordinary, passTimers, readAll, RETURNS, subscribe, subscribeAll } from '../exercise.js';
-import { parentFor } from './applications.js';
+import { COLOURS, filtersIn, SIZES, TOTALS } from '../../model/filters.ts';
+import { TOPIC_KEYS } from '../../model/kinds/amqp-links.ts';
+import { TIMES } from '../../model/kinds/kafka-times.ts';
+import { CORRELATED_FIELDS } from '../../model/kinds/service-bus-rules.ts';
+import { DAY_MINUTES, type Attribute, type Message, type Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { entryOf, ordinary, passTimers, readAll, RETURNS, subscribe, subscribeAll } from '../exercise.ts';
+import { parentFor } from './applications.ts';
 
 export function sendSome(
   b: Builder,

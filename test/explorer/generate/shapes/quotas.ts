@@ -1,11 +1,11 @@
 /* A storage quota that is reached. One large message uses it up, and consuming that message makes room again. */
-import { SHARE_GROUP } from '../../model/kinds/kafka-share.js';
-import { CAPPED, QUOTA } from '../../model/capped.js';
-import type { Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { settle } from '../directed.js';
-import { ordinary, readAll } from '../exercise.js';
-import { deadLetterTopic, settleShared } from './shares.js';
+import { SHARE_GROUP } from '../../model/kinds/kafka-share.ts';
+import { CAPPED, QUOTA } from '../../model/capped.ts';
+import type { Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { settle } from '../directed.ts';
+import { ordinary, readAll } from '../exercise.ts';
+import { deadLetterTopic, settleShared } from './shares.ts';
 
 const TARGETS = [
   'amqp-queue',

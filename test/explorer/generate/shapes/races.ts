@@ -10,9 +10,9 @@ import {
   type Traffic,
   type Way,
   type Worker,
-} from '../../race-script.js';
-import { isPossible } from '../../model/races.js';
-import type { Builder } from '../builder.js';
+} from '../../race-script.ts';
+import { isPossible } from '../../model/races.ts';
+import type { Builder } from '../builder.ts';
 
 /** These reach the same queues. */
 const RABBITMQ_CLIENTS = ['amqp', 'amqp-confirms', 'amqp10', 'stomp'] as const;

@@ -1,8 +1,8 @@
 /* Systems for the options that random settings choose too seldom. Each has several, side by side. */
-import { MIB, OVERHEAD_BYTES_MAX } from '../../model/copy.js';
-import type { Builder } from '../builder.js';
-import { ordinary, passTimers, readAll, subscribe, subscribeAll } from '../exercise.js';
-import { sendSome } from './options.js';
+import { MIB, OVERHEAD_BYTES_MAX } from '../../model/copy.ts';
+import type { Builder } from '../builder.ts';
+import { ordinary, passTimers, readAll, subscribe, subscribeAll } from '../exercise.ts';
+import { sendSome } from './options.ts';
 
 /** AMQP's limits, as arguments or as policies. */
 export function amqpLimits(b: Builder, variety: string): void {

@@ -1,15 +1,15 @@
 /* The systems that applications build with routes. */
-import { KINDS } from '../../model/kinds/index.js';
-import { bridgeKey } from '../../model/kinds/mqtt.js';
-import { generateFilter, KEY_TEMPLATES } from '../../model/kinds/routes.js';
-import { DURATIONS, kindName } from '../../model/model.js';
-import { BODY_FILTERS, BYTE_ORDER_MARK } from '../../model/routes/filter.js';
-import { KEY_ATTRIBUTE } from '../../model/routes/form.js';
-import { TIGHT_MQTT_MESSAGES } from '../../model/routes/room.js';
-import { brokenRecords, FORMATS, FRAMED_KEYS, TOTALS, type Order } from '../../model/routes/schemas.js';
-import type { BodyFilter } from '../../route-script.js';
-import type { Message, Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
+import { KINDS } from '../../model/kinds/index.ts';
+import { bridgeKey } from '../../model/kinds/mqtt.ts';
+import { generateFilter, KEY_TEMPLATES } from '../../model/kinds/routes.ts';
+import { DURATIONS, kindName } from '../../model/model.ts';
+import { BODY_FILTERS, BYTE_ORDER_MARK } from '../../model/routes/filter.ts';
+import { KEY_ATTRIBUTE } from '../../model/routes/form.ts';
+import { TIGHT_MQTT_MESSAGES } from '../../model/routes/room.ts';
+import { brokenRecords, FORMATS, FRAMED_KEYS, TOTALS, type Order } from '../../model/routes/schemas.ts';
+import type { BodyFilter } from '../../route-script.ts';
+import type { Message, Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
 import {
   entryOf,
   exercise,
@@ -19,8 +19,8 @@ import {
   setPaused,
   subscribe,
   SUBSCRIBERS,
-} from '../exercise.js';
-import { parentFor } from './applications.js';
+} from '../exercise.ts';
+import { parentFor } from './applications.ts';
 
 const DAY_MINUTES = 1440;
 const QUEUES = ['amqp-queue', 'sqs-queue', 'native-queue', 'servicebus-queue'];

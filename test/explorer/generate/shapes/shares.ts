@@ -1,9 +1,9 @@
 /* Kafka's share groups. */
-import { DEAD_LETTER_PREFIX, SHARE_GROUP } from '../../model/kinds/kafka-share.js';
-import { TIMES } from '../../model/kinds/kafka-times.js';
-import type { Outcome, Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { disturb, ordinary, passTimers, readAll, RETURNS } from '../exercise.js';
+import { DEAD_LETTER_PREFIX, SHARE_GROUP } from '../../model/kinds/kafka-share.ts';
+import { TIMES } from '../../model/kinds/kafka-times.ts';
+import type { Outcome, Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { disturb, ordinary, passTimers, readAll, RETURNS } from '../exercise.ts';
 
 export function deadLetterTopic(b: Builder, prefix = ''): string {
   const name = DEAD_LETTER_PREFIX + prefix + b.newName('kafka-topic');

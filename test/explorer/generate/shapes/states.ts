@@ -1,10 +1,10 @@
 /* Systems that bring messages into every state, and then do what depends on that state. They share restarts and the clock. */
-import { ABILITIES } from '../../model/abilities.js';
-import type { Message, Outcome, Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { create, send, settle, type System } from '../directed.js';
-import { entryOf, ordinary, setPaused, subscribe } from '../exercise.js';
-import { WAYS } from './ways.js';
+import { ABILITIES } from '../../model/abilities.ts';
+import type { Message, Outcome, Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { create, send, settle, type System } from '../directed.ts';
+import { entryOf, ordinary, setPaused, subscribe } from '../exercise.ts';
+import { WAYS } from './ways.ts';
 
 const JUMPS = [5, 5, 10];
 

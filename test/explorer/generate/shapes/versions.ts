@@ -1,8 +1,8 @@
 /* What differs between the versions of RabbitMQ. Each variety is a version, which the shape's row sets in the broker. */
-import { isSince } from '../../model/rabbitmq.js';
-import type { Message, Outcome, Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { ordinary, readAll, RETURNS } from '../exercise.js';
+import { isSince } from '../../model/rabbitmq.ts';
+import type { Message, Outcome, Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { ordinary, readAll, RETURNS } from '../exercise.ts';
 
 const quorumQueue = (b: Builder, settings: Settings = {}): string =>
   b.create('amqp-queue', { type: 'quorum', usesPolicy: b.maybe(true), ...settings });

@@ -1,10 +1,10 @@
 /* Every setting of a target must apply, and every property must last, whichever way a message has come. These are groups of `states`. */
-import { kindName } from '../../model/model.js';
-import { TIMES } from '../../model/kinds/kafka-times.js';
-import type { Message, Outcome, Settings } from '../../script.js';
-import type { Builder } from '../builder.js';
-import { create, send, settle, type System } from '../directed.js';
-import { entryOf, subscribe } from '../exercise.js';
+import { kindName } from '../../model/model.ts';
+import { TIMES } from '../../model/kinds/kafka-times.ts';
+import type { Message, Outcome, Settings } from '../../script.ts';
+import type { Builder } from '../builder.ts';
+import { create, send, settle, type System } from '../directed.ts';
+import { entryOf, subscribe } from '../exercise.ts';
 
 /** Builds a way to the target. Returns where to send, and the outcomes with which a receiver there passes the messages on. */
 type Way = (b: Builder, to: string) => readonly [entry: string, ...outcomes: Outcome[]];

@@ -1,6 +1,6 @@
 /* The random settings of AMQP's queues, and the arguments and policies that they become. */
-import { MINUTE_MS, type Resource, type Settings } from '../../script.js';
-import { DURATIONS, kindName, type Dice, type Kind } from '../model.js';
+import { MINUTE_MS, type Resource, type Settings } from '../../script.ts';
+import { DURATIONS, kindName, type Dice, type Kind } from '../model.ts';
 
 export const PRIORITY_MAX = 5;
 export const RETRY_MINUTES_MAX = 20;

@@ -1,9 +1,9 @@
 /* Bindings, policies and shovels. */
-import { assume, through, unordered } from '../copy.js';
-import { FILTERS, filtersIn } from '../filters.js';
-import type { Kind, Model } from '../model.js';
-import { waitsForQuota } from '../quota.js';
-import { isExchange, toMs } from './amqp-definitions.js';
+import { assume, through, unordered } from '../copy.ts';
+import { FILTERS, filtersIn } from '../filters.ts';
+import type { Kind, Model } from '../model.ts';
+import { waitsForQuota } from '../quota.ts';
+import { isExchange, toMs } from './amqp-definitions.ts';
 
 export const TOPIC_KEYS = ['k1', '#', 'a.*', 'a.#', '*.b.#', 'a.#.c', 'k1.#', '#.c', 'a.*.c', '#.b.#'];
 const SHOVELLED_TYPE = 'application/x-shovelled';

@@ -1,6 +1,6 @@
-import { toBytes, type Resource } from '../../script.js';
-import { assume, exceeds, firstOf, isRouted, matches, MIB, through, unordered, type Copy } from '../copy.js';
-import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
+import { toBytes, type Resource } from '../../script.ts';
+import { assume, exceeds, firstOf, isRouted, matches, MIB, through, unordered, type Copy } from '../copy.ts';
+import { DURATIONS, kindName, type Kind, type Model } from '../model.ts';
 import {
   expireAtHead,
   hasQuorumPriorities,
@@ -8,7 +8,7 @@ import {
   isSince,
   quorumPriorityOf,
   rankTwoPriorities,
-} from '../rabbitmq.js';
+} from '../rabbitmq.ts';
 import {
   definedBy,
   generateQueue,
@@ -16,7 +16,7 @@ import {
   isExchange,
   PRIORITY_MAX,
   queueKeys,
-} from './amqp-definitions.js';
+} from './amqp-definitions.ts';
 
 const CLIENTS = ['amqp', 'amqp', 'amqp10', 'stomp'] as const;
 const channel = ({ name }: Resource): string => `amqp.default.${name}`;

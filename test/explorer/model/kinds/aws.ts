@@ -1,4 +1,4 @@
-import type { Resource, Settings } from '../../script.js';
+import type { Resource, Settings } from '../../script.ts';
 import {
   asDeadLetter,
   assume,
@@ -11,9 +11,9 @@ import {
   unordered,
   wrap,
   type Copy,
-} from '../copy.js';
-import { FILTERS, filtersIn, parseBody } from '../filters.js';
-import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
+} from '../copy.ts';
+import { FILTERS, filtersIn, parseBody } from '../filters.ts';
+import { DURATIONS, type Dice, type Kind, type Model } from '../model.ts';
 
 const SQS_ATTRIBUTES_MAX = 10;
 const SNS_BYTES_MAX = MIB / 4;

@@ -1,9 +1,9 @@
-import { assume, unordered } from '../copy.js';
-import type { Kind } from '../model.js';
-import { amqpRefuses } from './amqp.js';
-import { sqsRefuses } from './aws.js';
-import { nativeRefuses } from './native.js';
-import { ROUTE_KINDS } from './routes.js';
+import { assume, unordered } from '../copy.ts';
+import type { Kind } from '../model.ts';
+import { amqpRefuses } from './amqp.ts';
+import { sqsRefuses } from './aws.ts';
+import { nativeRefuses } from './native.ts';
+import { ROUTE_KINDS } from './routes.ts';
 
 const ALIAS = {
   role: 'alias',

@@ -1,6 +1,6 @@
 /* Every third resource spells out its defaults, which must mean the same as leaving them out. */
-import type { Resource } from '../../script.js';
-import type { Kind } from '../model.js';
+import type { Resource } from '../../script.ts';
+import type { Kind } from '../model.ts';
 
 type Table = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,8 @@
-import { DAY_MINUTES, type Resource } from '../../script.js';
-import { assume, exceeds, isText, MIB, unordered, wrap, type Copy } from '../copy.js';
-import { FILTERS, filtersIn, parseBody } from '../filters.js';
-import { kindName, type Kind, type Model } from '../model.js';
-import { arn, deliver, isFifo, nameIn } from './aws.js';
+import { DAY_MINUTES, type Resource } from '../../script.ts';
+import { assume, exceeds, isText, MIB, unordered, wrap, type Copy } from '../copy.ts';
+import { FILTERS, filtersIn, parseBody } from '../filters.ts';
+import { kindName, type Kind, type Model } from '../model.ts';
+import { arn, deliver, isFifo, nameIn } from './aws.ts';
 
 const CONSTANT = '{"n":"#0","colour":"red"}';
 const INPUTS: Readonly<Record<string, object>> = {

@@ -1,17 +1,17 @@
-import type { Kind } from '../model.js';
-import { AMQP_KINDS } from './amqp.js';
-import { AMQP_LINK_KINDS } from './amqp-links.js';
-import { AWS_KINDS } from './aws.js';
-import { EVENTBRIDGE_KINDS } from './eventbridge.js';
-import { SCHEDULER_KINDS } from './scheduler.js';
-import { CROSS_PROTOCOL_KINDS } from './cross-protocol.js';
-import { withDefaults } from './defaults.js';
-import { KAFKA_KINDS } from './kafka.js';
-import { SHARE_KINDS } from './kafka-share.js';
-import { MQTT_KINDS } from './mqtt.js';
-import { NATIVE_KINDS } from './native.js';
-import { PUBSUB_KINDS } from './pubsub.js';
-import { SERVICE_BUS_KINDS } from './service-bus.js';
+import type { Kind } from '../model.ts';
+import { AMQP_KINDS } from './amqp.ts';
+import { AMQP_LINK_KINDS } from './amqp-links.ts';
+import { AWS_KINDS } from './aws.ts';
+import { EVENTBRIDGE_KINDS } from './eventbridge.ts';
+import { SCHEDULER_KINDS } from './scheduler.ts';
+import { CROSS_PROTOCOL_KINDS } from './cross-protocol.ts';
+import { withDefaults } from './defaults.ts';
+import { KAFKA_KINDS } from './kafka.ts';
+import { SHARE_KINDS } from './kafka-share.ts';
+import { MQTT_KINDS } from './mqtt.ts';
+import { NATIVE_KINDS } from './native.ts';
+import { PUBSUB_KINDS } from './pubsub.ts';
+import { SERVICE_BUS_KINDS } from './service-bus.ts';
 
 export const KINDS: Readonly<Record<string, Kind>> = withDefaults({
   ...AWS_KINDS,

@@ -1,8 +1,8 @@
 /* Share groups, as docs/reference/kafka-share-groups.md describes them. Each reads one topic, and its copies are its unfinished records. */
-import { MINUTE_MS, type Resource } from '../../script.js';
-import { assume, convert, viewAs, type Copy, type Death } from '../copy.js';
-import { TIMES } from './kafka-times.js';
-import { DURATIONS, kindName, type Kind, type Model } from '../model.js';
+import { MINUTE_MS, type Resource } from '../../script.ts';
+import { assume, convert, viewAs, type Copy, type Death } from '../copy.ts';
+import { TIMES } from './kafka-times.ts';
+import { DURATIONS, kindName, type Kind, type Model } from '../model.ts';
 
 export const SHARE_GROUP = 'kafka-share-group';
 /** A topic whose name begins with this takes dead letters. */

@@ -1,8 +1,8 @@
-import { DAY_MINUTES, MINUTE_MS, toBytes, type Resource } from '../../script.js';
-import { assume, exceeds, MIB, OVERHEAD_BYTES_MAX, through, unordered, type Copy } from '../copy.js';
-import { DURATIONS, type Kind, type Model } from '../model.js';
-import { TIMES } from './kafka-times.js';
-import { DEAD_LETTER_PREFIX, shareGroupsOf } from './kafka-share.js';
+import { DAY_MINUTES, MINUTE_MS, toBytes, type Resource } from '../../script.ts';
+import { assume, exceeds, MIB, OVERHEAD_BYTES_MAX, through, unordered, type Copy } from '../copy.ts';
+import { DURATIONS, type Kind, type Model } from '../model.ts';
+import { TIMES } from './kafka-times.ts';
+import { DEAD_LETTER_PREFIX, shareGroupsOf } from './kafka-share.ts';
 
 const YEAR_MS = 365 * DAY_MINUTES * MINUTE_MS;
 

@@ -1,6 +1,6 @@
-import type { Resource } from '../../script.js';
-import { assume, convert, exceeds, MIB, through, type Copy } from '../copy.js';
-import type { Kind } from '../model.js';
+import type { Resource } from '../../script.ts';
+import { assume, convert, exceeds, MIB, through, type Copy } from '../copy.ts';
+import type { Kind } from '../model.ts';
 
 const CLIENTS = ['mqtt', 'mqtt-ws'] as const;
 

@@ -1,6 +1,6 @@
-import type { Resource } from '../../script.js';
-import { assume, isEmpty, type Copy } from '../copy.js';
-import type { Kind } from '../model.js';
+import type { Resource } from '../../script.ts';
+import { assume, isEmpty, type Copy } from '../copy.ts';
+import type { Kind } from '../model.ts';
 
 export function nativeRefuses(_self: Resource, copy: Copy): boolean {
   assume(copy.hops > 0 || !isEmpty(copy), 'a native sender has a body');

@@ -1,4 +1,4 @@
-import { DAY_MINUTES, type Resource } from '../../script.js';
+import { DAY_MINUTES, type Resource } from '../../script.ts';
 import {
   assume,
   exceeds,
@@ -11,9 +11,9 @@ import {
   through,
   unordered,
   type Copy,
-} from '../copy.js';
-import { FILTERS, filtersIn } from '../filters.js';
-import type { Kind } from '../model.js';
+} from '../copy.ts';
+import { FILTERS, filtersIn } from '../filters.ts';
+import type { Kind } from '../model.ts';
 
 const DELIVERIES_MIN = 5;
 

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { BodyFilter, RouteOptions } from '../../route-script.js';
-import { MINUTE_MS, type Resource, type Settings } from '../../script.js';
-import { assume, convert, type Copy } from '../copy.js';
-import { kindName, type Dice, type Kind, type Model } from '../model.js';
-import { BODY_FILTERS } from '../routes/filter.js';
-import { runRoute } from '../routes/move.js';
+import type { BodyFilter, RouteOptions } from '../../route-script.ts';
+import { MINUTE_MS, type Resource, type Settings } from '../../script.ts';
+import { assume, convert, type Copy } from '../copy.ts';
+import { kindName, type Dice, type Kind, type Model } from '../model.ts';
+import { BODY_FILTERS } from '../routes/filter.ts';
+import { runRoute } from '../routes/move.ts';
 
 /** Their names in the admin API are the explorer's. */
 const NAMED_KINDS = /^(amqp-(exchange|queue)|sqs-queue|sns-topic|kafka-topic|pubsub-topic|servicebus-queue)$/;

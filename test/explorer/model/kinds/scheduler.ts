@@ -1,7 +1,7 @@
-import { assume, type Copy } from '../copy.js';
-import { kindName, type Kind } from '../model.js';
-import { deliver, isFifo } from './aws.js';
-import { checkTarget, defineTarget } from './eventbridge.js';
+import { assume, type Copy } from '../copy.ts';
+import { kindName, type Kind } from '../model.ts';
+import { deliver, isFifo } from './aws.ts';
+import { checkTarget, defineTarget } from './eventbridge.ts';
 
 const INPUT = '{"n":"#0","colour":"red","total":250}';
 const TOKYO_MINUTES = 9 * 60;

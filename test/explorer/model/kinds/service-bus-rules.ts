@@ -1,8 +1,8 @@
 /* The filters and actions of Service Bus. */
-import type { Resource, Settings } from '../../script.js';
-import { assume, findAttribute, matches, type Copy } from '../copy.js';
-import { FILTERS, filtersIn } from '../filters.js';
-import type { Dice } from '../model.js';
+import type { Resource, Settings } from '../../script.ts';
+import { assume, findAttribute, matches, type Copy } from '../copy.ts';
+import { FILTERS, filtersIn } from '../filters.ts';
+import type { Dice } from '../model.ts';
 
 export const SET_SUBJECT = 'changed';
 

@@ -1,9 +1,9 @@
-import type { Resource, Settings } from '../../script.js';
-import { assume, exceeds, MIB, through, unordered, withAttribute, type Copy } from '../copy.js';
-import { DURATIONS, type Dice, type Kind, type Model } from '../model.js';
-import { defineRule, generateRule, judge, SET_SUBJECT } from './service-bus-rules.js';
-import { isCapped } from '../capped.js';
-import { waitsForQuota } from '../quota.js';
+import type { Resource, Settings } from '../../script.ts';
+import { assume, exceeds, MIB, through, unordered, withAttribute, type Copy } from '../copy.ts';
+import { DURATIONS, type Dice, type Kind, type Model } from '../model.ts';
+import { defineRule, generateRule, judge, SET_SUBJECT } from './service-bus-rules.ts';
+import { isCapped } from '../capped.ts';
+import { waitsForQuota } from '../quota.ts';
 
 const BYTES_MAX = MIB / 4;
 const FORWARDS_MAX = 3;

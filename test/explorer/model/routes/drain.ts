@@ -1,8 +1,8 @@
-import type { ClientName, Step } from '../../script.js';
-import { assume, unordered, type Copy } from '../copy.js';
-import type { Model } from '../model.js';
-import { runRoute } from './move.js';
-import { lacksRoom } from './room.js';
+import type { ClientName, Step } from '../../script.ts';
+import { assume, unordered, type Copy } from '../copy.ts';
+import type { Model } from '../model.ts';
+import { runRoute } from './move.ts';
+import { lacksRoom } from './room.ts';
 
 const ROUNDS_MAX = 50;
 

@@ -1,8 +1,8 @@
 /* Which messages pass a route's filter. */
-import type { BodyFilter, Wanted } from '../../route-script.js';
-import type { Resource } from '../../script.js';
-import { assume, findAttribute, isText, type Copy } from '../copy.js';
-import type { Order } from './schemas.js';
+import type { BodyFilter, Wanted } from '../../route-script.ts';
+import type { Resource } from '../../script.ts';
+import { assume, findAttribute, isText, type Copy } from '../copy.ts';
+import type { Order } from './schemas.ts';
 
 export const BYTE_ORDER_MARK = '\xef\xbb\xbf';
 

@@ -1,8 +1,8 @@
 /* The form in which a route reads a message, and the one in which its target gets it. */
-import { toBytes, type Protocol, type Resource } from '../../script.js';
-import { assume, convert, findAttribute, isEmpty, isText, type Copy } from '../copy.js';
-import { kindName, type Model } from '../model.js';
-import { hasControls, knownKey } from './filter.js';
+import { toBytes, type Protocol, type Resource } from '../../script.ts';
+import { assume, convert, findAttribute, isEmpty, isText, type Copy } from '../copy.ts';
+import { kindName, type Model } from '../model.ts';
+import { hasControls, knownKey } from './filter.ts';
 
 export const KEY_ATTRIBUTE = 'polymq-key';
 const TYPED: readonly Protocol[] = ['amqp', 'servicebus', 'aws'];

@@ -1,14 +1,14 @@
 /* What a route does with its backlog. */
-import type { Resource } from '../../script.js';
-import { asDeadLetter, assume, convert, firstOf, through, type Copy } from '../copy.js';
-import { bridgeKey } from '../kinds/mqtt.js';
-import type { Model } from '../model.js';
-import { isCapped } from '../capped.js';
-import { waitsForQuota } from '../quota.js';
-import { passesAttributes, passesContent } from './filter.js';
-import { asRead, asWritten } from './form.js';
-import { boundedQueues, isFedOnlyBy, lacksRoom } from './room.js';
-import { decodeRecord } from './schemas.js';
+import type { Resource } from '../../script.ts';
+import { asDeadLetter, assume, convert, firstOf, through, type Copy } from '../copy.ts';
+import { bridgeKey } from '../kinds/mqtt.ts';
+import type { Model } from '../model.ts';
+import { isCapped } from '../capped.ts';
+import { waitsForQuota } from '../quota.ts';
+import { passesAttributes, passesContent } from './filter.ts';
+import { asRead, asWritten } from './form.ts';
+import { boundedQueues, isFedOnlyBy, lacksRoom } from './room.ts';
+import { decodeRecord } from './schemas.ts';
 
 const HOPS_MAX = 16;
 /** The resource that stands for the registered schemas. */

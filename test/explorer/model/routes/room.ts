@@ -1,8 +1,8 @@
 /* When a route waits for room. */
-import type { Resource } from '../../script.js';
-import { assume } from '../copy.js';
-import { isFull, withPolicy } from '../kinds/amqp.js';
-import { kindName, type Model } from '../model.js';
+import type { Resource } from '../../script.ts';
+import { assume } from '../copy.ts';
+import { isFull, withPolicy } from '../kinds/amqp.ts';
+import { kindName, type Model } from '../model.ts';
 
 /** The most messages that wait for an MQTT subscriber, if the broker's limits are tight. */
 export const TIGHT_MQTT_MESSAGES = 12;

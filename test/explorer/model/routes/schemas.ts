@@ -1,5 +1,5 @@
 /* Records in Confluent's wire format, written byte by byte, and the JSON that `decode` makes of them. */
-import { assume, type Copy } from '../copy.js';
+import { assume, type Copy } from '../copy.ts';
 
 export interface Order {
   readonly n: string;

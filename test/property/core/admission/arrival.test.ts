@@ -1,11 +1,11 @@
 /* Every way must give a message the delay, expiry, priority and delivery limit that a plain send on one node gives it. */
 import { describe, expect, it } from 'vitest';
-import type { MessagePolicy } from '../../../../src/core/message.js';
-import type { QueueSettings, SendResult } from '../../../../src/core/queue-types.js';
-import { message } from '../../../support/core/peer-brokers.js';
-import { BODY, LAYOUTS, Scene, TARGET, type Content, type Layout } from './scene.js';
-import { ALL_WAYS, WAYS, type Part, type Way } from './ways.js';
-import { thinned } from '../../../support/harness/switches.js';
+import type { MessagePolicy } from '../../../../src/core/message.ts';
+import type { QueueSettings, SendResult } from '../../../../src/core/queue-types.ts';
+import { message } from '../../../support/core/peer-brokers.ts';
+import { BODY, LAYOUTS, Scene, TARGET, type Content, type Layout } from './scene.ts';
+import { ALL_WAYS, WAYS, type Part, type Way } from './ways.ts';
+import { thinned } from '../../../support/harness/switches.ts';
 
 const DELAY_MS = 5000;
 const STRICT = { lowest: 0, normal: 4, highest: 31 };

@@ -1,11 +1,11 @@
 /* Crosses every way to store a message with every reason to refuse it. The product's table says which checks apply to each way. */
 import { describe, expect, it } from 'vitest';
-import { BrokerError } from '../../../../src/core/errors.js';
-import { amended, AMENDMENTS, FORMS, type Check } from '../../../../src/core/queue/enqueue/forms.js';
-import { REFUSALS, type Outcome, type Refusal } from './refusals.js';
-import { BODY, LAYOUTS, OVERFLOW, Scene, SOURCE, SOURCE_PARTITION, TARGET, type Layout } from './scene.js';
-import { ALL_WAYS, WAYS, type NamedWay } from './ways.js';
-import { thinned } from '../../../support/harness/switches.js';
+import { BrokerError } from '../../../../src/core/errors.ts';
+import { amended, AMENDMENTS, FORMS, type Check } from '../../../../src/core/queue/enqueue/forms.ts';
+import { REFUSALS, type Outcome, type Refusal } from './refusals.ts';
+import { BODY, LAYOUTS, OVERFLOW, Scene, SOURCE, SOURCE_PARTITION, TARGET, type Layout } from './scene.ts';
+import { ALL_WAYS, WAYS, type NamedWay } from './ways.ts';
+import { thinned } from '../../../support/harness/switches.ts';
 
 /** Longer than the pauses between the retries of an outbox, a dead letter or a failed write. */
 const SETTLING_MS = 2500;

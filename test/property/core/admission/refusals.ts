@@ -1,11 +1,11 @@
 /* Every reason to refuse a message. The keys are the product's checks, and each sample says what every mode of its check must do. */
 import { vi } from 'vitest';
-import type { CoreLimits } from '../../../../src/core/core-context.js';
-import { BrokerError } from '../../../../src/core/errors.js';
-import { FORMS, type Check, type Form } from '../../../../src/core/queue/enqueue/forms.js';
-import type { QueueSettings } from '../../../../src/core/queue-types.js';
-import { Pipeline } from '../../../../src/core/records/pipeline.js';
-import { CUT, message, WORKING } from '../../../support/core/peer-brokers.js';
+import type { CoreLimits } from '../../../../src/core/core-context.ts';
+import { BrokerError } from '../../../../src/core/errors.ts';
+import { FORMS, type Check, type Form } from '../../../../src/core/queue/enqueue/forms.ts';
+import type { QueueSettings } from '../../../../src/core/queue-types.ts';
+import { Pipeline } from '../../../../src/core/records/pipeline.ts';
+import { CUT, message, WORKING } from '../../../support/core/peer-brokers.ts';
 import {
   BODY,
   OVERFLOW,
@@ -15,8 +15,8 @@ import {
   TARGET,
   type Layout,
   type Scene,
-} from './scene.js';
-import type { NamedWay } from './ways.js';
+} from './scene.ts';
+import type { NamedWay } from './ways.ts';
 
 /**
  * - `refused`: the call fails as a whole, and the source keeps the message.

@@ -1,13 +1,13 @@
 /* A source and a target, on one node or in peer partitions, for one cell of the tests in this folder. */
-import type { OpenBroker } from '../../../../src/core/broker.js';
-import type { CoreLimits } from '../../../../src/core/core-context.js';
-import type { OutgoingMessage } from '../../../../src/core/message.js';
-import { COMMITS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
-import type { QueueSettings } from '../../../../src/core/queue-types.js';
-import { StorageQuotas } from '../../../../src/core/storage-quotas/storage-quotas.js';
-import type { StorageQuota } from '../../../../src/core/storage-quotas/tally.js';
-import { named, Partitions } from '../../../support/core/peer-brokers.js';
-import { sharingFormat } from '../../../support/core/windows.js';
+import type { OpenBroker } from '../../../../src/core/broker.ts';
+import type { CoreLimits } from '../../../../src/core/core-context.ts';
+import type { OutgoingMessage } from '../../../../src/core/message.ts';
+import { COMMITS, useStoreFeature } from '../../../../src/core/ports/store-features.ts';
+import type { QueueSettings } from '../../../../src/core/queue-types.ts';
+import { StorageQuotas } from '../../../../src/core/storage-quotas/storage-quotas.ts';
+import type { StorageQuota } from '../../../../src/core/storage-quotas/tally.ts';
+import { named, Partitions } from '../../../support/core/peer-brokers.ts';
+import { sharingFormat } from '../../../support/core/windows.ts';
 
 export const LAYOUTS = ['one node', 'one partition', 'another partition'] as const;
 export type Layout = (typeof LAYOUTS)[number];

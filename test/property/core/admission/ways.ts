@@ -1,17 +1,17 @@
 /* Every way to store a message. The keys are the product's forms, so a new form needs a sample here. */
-import { move, requireStored, type Move } from '../../../../src/connectors/kit/delivery/move.js';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { BrokerError } from '../../../../src/core/errors.js';
-import type { Amendment, FormName } from '../../../../src/core/queue/enqueue/forms.js';
+import { move, requireStored, type Move } from '../../../../src/connectors/kit/delivery/move.ts';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { BrokerError } from '../../../../src/core/errors.ts';
+import type { Amendment, FormName } from '../../../../src/core/queue/enqueue/forms.ts';
 import type {
   DeadLetterSettings,
   Delivery,
   SendOptions,
   SendOutcome,
-} from '../../../../src/core/queue-types.js';
-import { batchOf } from '../../../support/core/batches.js';
-import { CUT, named, WORKING } from '../../../support/core/peer-brokers.js';
-import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../support/core/windows.js';
+} from '../../../../src/core/queue-types.ts';
+import { batchOf } from '../../../support/core/batches.ts';
+import { CUT, named, WORKING } from '../../../support/core/peer-brokers.ts';
+import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../support/core/windows.ts';
 import {
   BODY,
   SOURCE,
@@ -21,7 +21,7 @@ import {
   type Content,
   type Layout,
   type Scene,
-} from './scene.js';
+} from './scene.ts';
 
 /** The parts of a message that decide about its arrival. */
 export type Part = 'delay' | 'ttl' | 'priority' | 'limit';

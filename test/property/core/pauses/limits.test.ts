@@ -1,12 +1,12 @@
 /* The other side of pauses.test.ts: a queue's limits hold for the messages that no receiver takes. */
 import { describe, expect, it } from 'vitest';
-import { NOTHING } from '../../../../src/core/queue/state/bounds.js';
-import { DISPATCH_LAG_MS_MAX, type Pause } from '../../../../src/core/queue/state/pauses.js';
-import { shortenSlices } from '../../../support/core/short-slices.js';
-import { LIMIT, RULES, type Rule } from './rules.js';
-import { runIntoPause } from './run.js';
-import { SCENARIOS } from './scenarios.js';
-import { GROUP_KEY, idsOf, QUEUE, World } from './world.js';
+import { NOTHING } from '../../../../src/core/queue/state/bounds.ts';
+import { DISPATCH_LAG_MS_MAX, type Pause } from '../../../../src/core/queue/state/pauses.ts';
+import { shortenSlices } from '../../../support/core/short-slices.ts';
+import { LIMIT, RULES, type Rule } from './rules.ts';
+import { runIntoPause } from './run.ts';
+import { SCENARIOS } from './scenarios.ts';
+import { GROUP_KEY, idsOf, QUEUE, World } from './world.ts';
 
 /** No messages are accepted during the first two, and a rewind replaces them all. */
 const UNBOUNDED: readonly string[] = ['journal', 'leadership', 'rewind'] satisfies Pause[];

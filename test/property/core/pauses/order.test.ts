@@ -1,7 +1,7 @@
 /* A pause changes neither the order of deliveries nor who gets them. */
 import { expect, it, vi } from 'vitest';
-import type { Delivery } from '../../../../src/core/queue-types.js';
-import { BODY_BYTES, DEAD, GROUP_KEY, idsOf, LEASE, QUEUE, World } from './world.js';
+import type { Delivery } from '../../../../src/core/queue-types.ts';
+import { BODY_BYTES, DEAD, GROUP_KEY, idsOf, LEASE, QUEUE, World } from './world.ts';
 
 const connection = { id: 'one' } as NonNullable<Parameters<World['consume']>[0]['connection']>;
 

@@ -3,10 +3,10 @@
  * A queue that pauses must deliver, keep, refuse and dead-letter the same messages as a plain queue that does not.
  */
 import { describe, expect, it } from 'vitest';
-import { RULES, type Rule } from './rules.js';
-import { plain, RECEIVERS, run } from './run.js';
-import { SCENARIOS, type ReceiverKind, type Scenario } from './scenarios.js';
-import { thinned } from '../../../support/harness/switches.js';
+import { RULES, type Rule } from './rules.ts';
+import { plain, RECEIVERS, run } from './run.ts';
+import { SCENARIOS, type ReceiverKind, type Scenario } from './scenarios.ts';
+import { thinned } from '../../../support/harness/switches.ts';
 
 /**
  * Priorities have no effect in a queue with group keys, so a plain queue is no reference for them. Receives get the highest priorities

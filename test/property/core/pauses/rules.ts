@@ -1,7 +1,7 @@
-import type { OutgoingMessage } from '../../../../src/core/message.js';
-import type { QueueSettings } from '../../../../src/core/queue-types.js';
-import { NOTHING } from '../../../../src/core/queue/state/bounds.js';
-import { BODY_BYTES, DEAD } from './world.js';
+import type { OutgoingMessage } from '../../../../src/core/message.ts';
+import type { QueueSettings } from '../../../../src/core/queue-types.ts';
+import { NOTHING } from '../../../../src/core/queue/state/bounds.ts';
+import { BODY_BYTES, DEAD } from './world.ts';
 
 export const LIMIT = 2;
 /** How far the clock moves during the pause. */

@@ -1,8 +1,8 @@
 import { vi } from 'vitest';
-import type { Delivery } from '../../../../src/core/queue-types.js';
-import { LIMIT, PAUSE_MS, type Rule } from './rules.js';
-import type { ReceiverKind, Scenario } from './scenarios.js';
-import { GROUP, LEASE, NAMED_GROUPS, QUEUE, SOURCE, World } from './world.js';
+import type { Delivery } from '../../../../src/core/queue-types.ts';
+import { LIMIT, PAUSE_MS, type Rule } from './rules.ts';
+import type { ReceiverKind, Scenario } from './scenarios.ts';
+import { GROUP, LEASE, NAMED_GROUPS, QUEUE, SOURCE, World } from './world.ts';
 
 const WANTED = 8;
 /** More than the receivers want and the limit allows together, so that every rule has something to drop. */

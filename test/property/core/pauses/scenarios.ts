@@ -1,14 +1,14 @@
 import { vi } from 'vitest';
-import { ConnectionPool } from '../../../../src/base/memory/connection-pool.js';
-import { Slice } from '../../../../src/base/slices.js';
-import { RewindWork } from '../../../../src/core/log/rewind-work.js';
-import type { ConsumeRequest, MessageSelector, QueueSettings } from '../../../../src/core/queue-types.js';
-import { DeadLetters } from '../../../../src/core/queue/dead-letter/dead-letters.js';
-import { GroupHold } from '../../../../src/core/queue/dispatch/group-holds.js';
-import type { Pause } from '../../../../src/core/queue/state/pauses.js';
-import { Pipeline } from '../../../../src/core/records/pipeline.js';
-import type { MemoryJournalOptions } from '../../../../src/journal/memory/index.js';
-import { BODY_BYTES, EXPIRED, GROUP, GROUP_KEY, NAMED_GROUPS, QUEUE, type World } from './world.js';
+import { ConnectionPool } from '../../../../src/base/memory/connection-pool.ts';
+import { Slice } from '../../../../src/base/slices.ts';
+import { RewindWork } from '../../../../src/core/log/rewind-work.ts';
+import type { ConsumeRequest, MessageSelector, QueueSettings } from '../../../../src/core/queue-types.ts';
+import { DeadLetters } from '../../../../src/core/queue/dead-letter/dead-letters.ts';
+import { GroupHold } from '../../../../src/core/queue/dispatch/group-holds.ts';
+import type { Pause } from '../../../../src/core/queue/state/pauses.ts';
+import { Pipeline } from '../../../../src/core/records/pipeline.ts';
+import type { MemoryJournalOptions } from '../../../../src/journal/memory/index.ts';
+import { BODY_BYTES, EXPIRED, GROUP, GROUP_KEY, NAMED_GROUPS, QUEUE, type World } from './world.ts';
 
 export type ReceiverKind = 'consumer' | 'waiting receives' | 'group lock' | 'nobody';
 

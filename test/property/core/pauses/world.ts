@@ -1,13 +1,13 @@
 import { onTestFinished } from 'vitest';
-import { ManualClock } from '../../../../src/base/clock.js';
-import { deferred } from '../../../../src/base/deferred.js';
-import { silentLog } from '../../../../src/base/log.js';
-import { MemoryAccount } from '../../../../src/base/memory/account.js';
-import { openBroker, type OpenBroker } from '../../../../src/core/broker.js';
-import { channelName, type ChannelName } from '../../../../src/core/channel-name.js';
-import { NO_TAGS, type OutgoingMessage, type Translator } from '../../../../src/core/message.js';
-import type { ConsumeRequest, Delivery, QueueSettings } from '../../../../src/core/queue-types.js';
-import { MemoryJournal, type MemoryJournalOptions } from '../../../../src/journal/memory/index.js';
+import { ManualClock } from '../../../../src/base/clock.ts';
+import { deferred } from '../../../../src/base/deferred.ts';
+import { silentLog } from '../../../../src/base/log.ts';
+import { MemoryAccount } from '../../../../src/base/memory/account.ts';
+import { openBroker, type OpenBroker } from '../../../../src/core/broker.ts';
+import { channelName, type ChannelName } from '../../../../src/core/channel-name.ts';
+import { NO_TAGS, type OutgoingMessage, type Translator } from '../../../../src/core/message.ts';
+import type { ConsumeRequest, Delivery, QueueSettings } from '../../../../src/core/queue-types.ts';
+import { MemoryJournal, type MemoryJournalOptions } from '../../../../src/journal/memory/index.ts';
 
 export const QUEUE = channelName('q');
 /** Its rejected messages are dead-lettered to the queue under test. */

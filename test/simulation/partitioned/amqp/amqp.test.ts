@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { repeatAlone, sampled, seedOr } from '../../../support/harness/switches.js';
-import { withoutStacks } from '../../stacks.js';
-import { RARE_STATES } from './rules.js';
-import { AmqpWorld } from './world.js';
+import { repeatAlone, sampled, seedOr } from '../../../support/harness/switches.ts';
+import { withoutStacks } from '../../stacks.ts';
+import { RARE_STATES } from './rules.ts';
+import { AmqpWorld } from './world.ts';
 
 /** Each takes about two seconds. */
 const SEEDS = sampled(65);

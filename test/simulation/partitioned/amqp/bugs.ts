@@ -1,8 +1,8 @@
-import { Holdings } from '../../../../src/cluster/facade/holdings.js';
-import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.js';
-import { Directory } from '../../../../src/core/queue/state/directory.js';
-import { Recovery } from '../../../../src/core/recovery/recovery.js';
-import { patch, type Undo } from '../bugs.js';
+import { Holdings } from '../../../../src/cluster/facade/holdings.ts';
+import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.ts';
+import { Directory } from '../../../../src/core/queue/state/directory.ts';
+import { Recovery } from '../../../../src/core/recovery/recovery.ts';
+import { patch, type Undo } from '../bugs.ts';
 
 /** Unsafe versions of early dispatch, each with the rules that it must break. */
 export const BUGS: readonly (readonly [string, RegExp, () => Undo])[] = [

@@ -1,22 +1,22 @@
-import { deferred, type Deferred } from '../../../../src/base/deferred.js';
-import type { FieldTable, FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { PROTOCOL_HEADER } from '../../../../src/connectors/amqp/wire/frames.js';
-import { decodeMethod, encodeMethod } from '../../../../src/connectors/amqp/wire/method-codec.js';
+import { deferred, type Deferred } from '../../../../src/base/deferred.ts';
+import type { FieldTable, FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { PROTOCOL_HEADER } from '../../../../src/connectors/amqp/wire/frames.ts';
+import { decodeMethod, encodeMethod } from '../../../../src/connectors/amqp/wire/method-codec.ts';
 import {
   shapeOf,
   type Method,
   type MethodArgs,
   type MethodName,
-} from '../../../../src/connectors/amqp/wire/methods.js';
+} from '../../../../src/connectors/amqp/wire/methods.ts';
 import {
   decodeProperties,
   encodeProperties,
   type Properties,
-} from '../../../../src/connectors/amqp/wire/properties.js';
-import { Violation } from '../../history.js';
-import type { Host } from './host.js';
-import { Line } from '../connectors/line.js';
-import type { AmqpWorld } from './world.js';
+} from '../../../../src/connectors/amqp/wire/properties.ts';
+import { Violation } from '../../history.ts';
+import type { Host } from './host.ts';
+import { Line } from '../connectors/line.ts';
+import type { AmqpWorld } from './world.ts';
 
 const FRAME = { method: 1, header: 2, body: 3, end: 0xce, headBytes: 7, bytesMax: 131_072 } as const;
 const CONTENT_HEADER_BYTES = 12;

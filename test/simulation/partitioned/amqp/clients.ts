@@ -1,10 +1,10 @@
-import { deferred } from '../../../../src/base/deferred.js';
-import type { Properties } from '../../../../src/connectors/amqp/wire/properties.js';
-import { Closed, Connection, table, type Args, type Channel, type Table } from './client.js';
-import type { Host } from './host.js';
-import type { Holding, Message, QueueModel, Reader, Routes } from './ledger.js';
-import type { Rule } from './rules.js';
-import type { AmqpWorld } from './world.js';
+import { deferred } from '../../../../src/base/deferred.ts';
+import type { Properties } from '../../../../src/connectors/amqp/wire/properties.ts';
+import { Closed, Connection, table, type Args, type Channel, type Table } from './client.ts';
+import type { Host } from './host.ts';
+import type { Holding, Message, QueueModel, Reader, Routes } from './ledger.ts';
+import type { Rule } from './rules.ts';
+import type { AmqpWorld } from './world.ts';
 
 const RECONNECT_MS = 40;
 /** In virtual time, a hand-over takes longer only if a node waits for a timeout. */

@@ -1,11 +1,11 @@
 // Watches early dispatch inside the nodes and aims faults at it, because no client can see whether a message was stored when it was delivered.
-import { Holdings } from '../../../../src/cluster/facade/holdings.js';
-import { OwnPartition } from '../../../../src/cluster/partitions/own-partition.js';
-import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.js';
-import { channelOf } from './host.js';
-import type { VirtualRuntime } from '../connectors/runtime.js';
-import { WAITING_QUEUES } from './workloads/waiting-consumers.js';
-import type { AmqpWorld } from './world.js';
+import { Holdings } from '../../../../src/cluster/facade/holdings.ts';
+import { OwnPartition } from '../../../../src/cluster/partitions/own-partition.ts';
+import { PatientSend } from '../../../../src/core/queue/enqueue/patient-send.ts';
+import { channelOf } from './host.ts';
+import type { VirtualRuntime } from '../connectors/runtime.ts';
+import { WAITING_QUEUES } from './workloads/waiting-consumers.ts';
+import type { AmqpWorld } from './world.ts';
 
 /** These queues are never deleted, which would start their sequences again. */
 const LASTING = new Set(WAITING_QUEUES.map(({ name }) => channelOf(name)));

@@ -1,12 +1,12 @@
-import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
-import { TIMES } from '../../base-process.js';
-import { Disasters, type Disaster } from '../../disasters.js';
-import { Violation } from '../../history.js';
-import type { PartitionedProcess } from '../node.js';
-import { signal } from './clients.js';
-import type { Host } from './host.js';
-import type { RareState } from './rules.js';
-import type { AmqpWorld } from './world.js';
+import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.ts';
+import { TIMES } from '../../base-process.ts';
+import { Disasters, type Disaster } from '../../disasters.ts';
+import { Violation } from '../../history.ts';
+import type { PartitionedProcess } from '../node.ts';
+import { signal } from './clients.ts';
+import type { Host } from './host.ts';
+import type { RareState } from './rules.ts';
+import type { AmqpWorld } from './world.ts';
 
 /**
  * `planned`: graceful restarts and rebalancing. `failures`: also crashes, and hosts that go silent or lose NATS. `chaos`: all that

@@ -1,9 +1,9 @@
-import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.js';
-import { MEMBERSHIP } from '../../../../src/connectors/amqp/topology/sharing.js';
-import type { ChannelName } from '../../../../src/core/channel-name.js';
-import { configOf, ConnectorHost } from '../connectors/connector-host.js';
-import type { MemberParts } from '../node.js';
-import type { AmqpWorld } from './world.js';
+import type { AdminContext } from '../../../../src/connectors/amqp/shovels/running.ts';
+import { MEMBERSHIP } from '../../../../src/connectors/amqp/topology/sharing.ts';
+import type { ChannelName } from '../../../../src/core/channel-name.ts';
+import { configOf, ConnectorHost } from '../connectors/connector-host.ts';
+import type { MemberParts } from '../node.ts';
+import type { AmqpWorld } from './world.ts';
 
 const SETTINGS = {
   'connectors.amqp.enable': true,

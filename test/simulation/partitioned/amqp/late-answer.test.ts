@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import type { Connection } from './client.js';
-import type { Workload } from './workloads/index.js';
-import { AmqpWorld } from './world.js';
+import type { Connection } from './client.ts';
+import type { Workload } from './workloads/index.ts';
+import { AmqpWorld } from './world.ts';
 
 it('keeps no binding that another node has deleted before the answer to its creation arrives', async () => {
   const queue = 'short-lived';

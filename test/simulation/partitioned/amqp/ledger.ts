@@ -1,10 +1,10 @@
-import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.js';
-import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.js';
-import { NamedHistory } from '../../../support/history/named-history.js';
-import type { Channel, Delivery, Outcome } from './client.js';
-import { LINE_MS } from '../connectors/line.js';
-import type { Rule } from './rules.js';
-import type { AmqpWorld } from './world.js';
+import { CLUSTER_LIMITS } from '../../../../src/connectors/amqp/cluster/limits.ts';
+import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
+import { NamedHistory } from '../../../support/history/named-history.ts';
+import type { Channel, Delivery, Outcome } from './client.ts';
+import { LINE_MS } from '../connectors/line.ts';
+import type { Rule } from './rules.ts';
+import type { AmqpWorld } from './world.ts';
 
 /** Within this time a client learns that its channel was closed, and its node that the client has left. */
 const NOTICE_MS = 10 * LINE_MS;

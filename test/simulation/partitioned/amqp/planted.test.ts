@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../../support/harness/internal-errors.js';
-import { withoutStacks } from '../../stacks.js';
-import { BUGS } from './bugs.js';
-import { WaitingConsumers } from './workloads/waiting-consumers.js';
-import { AmqpWorld, weatherOf } from './world.js';
-import { thinned } from '../../../support/harness/switches.js';
+import { allowInternalErrors } from '../../../support/harness/internal-errors.ts';
+import { withoutStacks } from '../../stacks.ts';
+import { BUGS } from './bugs.ts';
+import { WaitingConsumers } from './workloads/waiting-consumers.ts';
+import { AmqpWorld, weatherOf } from './world.ts';
+import { thinned } from '../../../support/harness/switches.ts';
 
 const SEEDS_OF_A_BUG = 200;
 

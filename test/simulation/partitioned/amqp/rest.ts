@@ -1,7 +1,7 @@
-import { HOLD_KIND } from '../../../../src/cluster/catalog/records.js';
-import { CONSUMED, TRANSIENT_QUEUES } from '../../../../src/connectors/amqp/topology/transient.js';
-import type { Host } from './host.js';
-import type { AmqpWorld } from './world.js';
+import { HOLD_KIND } from '../../../../src/cluster/catalog/records.ts';
+import { CONSUMED, TRANSIENT_QUEUES } from '../../../../src/connectors/amqp/topology/transient.ts';
+import type { Host } from './host.ts';
+import type { AmqpWorld } from './world.ts';
 
 /** Describes something that the cluster still has although all clients have left, or is undefined. */
 export function leftBehind({ serving }: AmqpWorld): string | undefined {

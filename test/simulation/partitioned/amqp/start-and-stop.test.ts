@@ -1,6 +1,6 @@
 import { it } from 'vitest';
-import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.js';
-import { StartAndStop } from './start-and-stop.js';
+import { repeatAlone, scaled, seedOr } from '../../../support/harness/switches.ts';
+import { StartAndStop } from './start-and-stop.ts';
 
 const SEEDS = scaled(25);
 const FIRST_SEED = seedOr(1);

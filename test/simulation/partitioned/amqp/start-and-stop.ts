@@ -1,10 +1,10 @@
-import { NUMBERED_CALLS, useStoreFeature } from '../../../../src/core/ports/store-features.js';
-import { Violation } from '../../history.js';
-import type { PartitionedProcess } from '../node.js';
-import { loadOutbox } from '../world.js';
-import type { Connection } from './client.js';
-import { VirtualRuntime } from '../connectors/runtime.js';
-import { AmqpWorld } from './world.js';
+import { NUMBERED_CALLS, useStoreFeature } from '../../../../src/core/ports/store-features.ts';
+import { Violation } from '../../history.ts';
+import type { PartitionedProcess } from '../node.ts';
+import { loadOutbox } from '../world.ts';
+import type { Connection } from './client.ts';
+import { VirtualRuntime } from '../connectors/runtime.ts';
+import { AmqpWorld } from './world.ts';
 
 /** Both are well below the time for which a call may wait for a leader. */
 const START_MS_MAX = 10_000;

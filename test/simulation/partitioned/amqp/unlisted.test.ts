@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { MEMBERSHIP } from '../../../../src/connectors/amqp/topology/sharing.js';
-import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.js';
-import { Closed, Connection } from './client.js';
-import type { Workload } from './workloads/index.js';
-import { AmqpWorld } from './world.js';
+import { MEMBERSHIP } from '../../../../src/connectors/amqp/topology/sharing.ts';
+import { CONTROLLER } from '../../../../src/core/ports/peer-partitions.ts';
+import { Closed, Connection } from './client.ts';
+import type { Workload } from './workloads/index.ts';
+import { AmqpWorld } from './world.ts';
 
 it('refuses a connection whose node is taken off the list during the handshake', async () => {
   let outcome: unknown;

@@ -1,19 +1,19 @@
-import { clusterNodes } from '../../../../src/app/cluster/cluster-nodes.js';
+import { clusterNodes } from '../../../../src/app/cluster/cluster-nodes.ts';
 import {
   answerWaitingClients,
   clientGraceMsMax,
   handOverController,
-} from '../../../../src/app/cluster/departure.js';
-import type { Membership } from '../../../../src/app/cluster/membership.js';
-import { Serving } from '../../../../src/app/serving/serving.js';
-import { settingsSchema } from '../../../../src/app/settings.js';
-import { SeededIds } from '../../../../src/base/ids.js';
-import type { Log } from '../../../../src/base/log.js';
-import { loadConfig } from '../../../../src/ops/config/load.js';
-import { valuesSource } from '../../../../src/ops/config/source.js';
-import type { Member } from '../member.js';
-import type { Connectors, MemberParts } from '../node.js';
-import type { PartitionedWorld } from '../world.js';
+} from '../../../../src/app/cluster/departure.ts';
+import type { Membership } from '../../../../src/app/cluster/membership.ts';
+import { Serving } from '../../../../src/app/serving/serving.ts';
+import { settingsSchema } from '../../../../src/app/settings.ts';
+import { SeededIds } from '../../../../src/base/ids.ts';
+import type { Log } from '../../../../src/base/log.ts';
+import { loadConfig } from '../../../../src/ops/config/load.ts';
+import { valuesSource } from '../../../../src/ops/config/source.ts';
+import type { Member } from '../member.ts';
+import type { Connectors, MemberParts } from '../node.ts';
+import type { PartitionedWorld } from '../world.ts';
 
 /** The configuration of a node with these settings, which are named by their keys in the file. */
 export function configOf(settings: object) {

@@ -1,7 +1,7 @@
-import { deferred, type Deferred } from '../../../../src/base/deferred.js';
-import { ForwardedSocket, type Carrier } from '../../../../src/transport/net/forwarded-socket.js';
-import type { SimulatedTime } from '../../../support/simulated/time.js';
-import type { ConnectorHost } from './connector-host.js';
+import { deferred, type Deferred } from '../../../../src/base/deferred.ts';
+import { ForwardedSocket, type Carrier } from '../../../../src/transport/net/forwarded-socket.ts';
+import type { SimulatedTime } from '../../../support/simulated/time.ts';
+import type { ConnectorHost } from './connector-host.ts';
 
 /** The time that bytes take in each direction. */
 export const LINE_MS = 0.5;

@@ -1,10 +1,10 @@
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
-import { SystemClock, type Timer } from '../../../../src/base/clock.js';
-import { Slice } from '../../../../src/base/slices.js';
-import { TcpListener } from '../../../../src/transport/net/tcp-listener.js';
-import type { Random } from '../../../support/harness/random.js';
-import { EPOCH_MS, type SimulatedTime } from '../../../support/simulated/time.js';
+import { SystemClock, type Timer } from '../../../../src/base/clock.ts';
+import { Slice } from '../../../../src/base/slices.ts';
+import { TcpListener } from '../../../../src/transport/net/tcp-listener.ts';
+import type { Random } from '../../../support/harness/random.ts';
+import { EPOCH_MS, type SimulatedTime } from '../../../support/simulated/time.ts';
 
 /** Time passes in each turn, so that code which only yields to the event loop cannot stop the simulation. */
 const TURN_MS = 0.01;

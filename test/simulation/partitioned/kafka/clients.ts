@@ -1,13 +1,13 @@
-import { OFFSETS_KIND } from '../../../../src/connectors/kafka/groups/offsets.js';
-import type { GroupOperations } from '../../../../src/connectors/kafka/groups/operations.js';
-import { PENDING_KIND } from '../../../../src/connectors/kafka/partitioned/pending-offsets.js';
-import { channelOf } from '../../../../src/connectors/kafka/topics/names.js';
-import { visibleBatchesOf } from '../../../../src/connectors/kafka/tracing/traced-records.js';
-import type { TransactionOperations } from '../../../../src/connectors/kafka/transactions/operations.js';
-import type { TransactionalProducer } from '../../../../src/connectors/kafka/transactions/transaction.js';
-import type { Broker } from '../../../../src/core/broker-api.js';
-import type { RegistryEntry } from '../../../../src/core/registry/types.js';
-import { Violation } from '../../history.js';
+import { OFFSETS_KIND } from '../../../../src/connectors/kafka/groups/offsets.ts';
+import type { GroupOperations } from '../../../../src/connectors/kafka/groups/operations.ts';
+import { PENDING_KIND } from '../../../../src/connectors/kafka/partitioned/pending-offsets.ts';
+import { channelOf } from '../../../../src/connectors/kafka/topics/names.ts';
+import { visibleBatchesOf } from '../../../../src/connectors/kafka/tracing/traced-records.ts';
+import type { TransactionOperations } from '../../../../src/connectors/kafka/transactions/operations.ts';
+import type { TransactionalProducer } from '../../../../src/connectors/kafka/transactions/transaction.ts';
+import type { Broker } from '../../../../src/core/broker-api.ts';
+import type { RegistryEntry } from '../../../../src/core/registry/types.ts';
+import { Violation } from '../../history.ts';
 
 export const TOPIC = 'orders';
 /** Each partition has a pipeline, whose transactions write a number and commit the next one as the offset of a group. */

@@ -1,12 +1,12 @@
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { PartitionStores } from '../../../../src/cluster/keyed/partition-stores.js';
-import { PendingOffsets } from '../../../../src/connectors/kafka/partitioned/pending-offsets.js';
-import { allowInternalErrors } from '../../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr, thinned } from '../../../support/harness/switches.js';
-import { withoutStacks } from '../../stacks.js';
-import { PartitionedWorld } from '../world.js';
-import { KafkaWorld } from './world.js';
-import { WindowWorld } from './window-world.js';
+import { PartitionStores } from '../../../../src/cluster/keyed/partition-stores.ts';
+import { PendingOffsets } from '../../../../src/connectors/kafka/partitioned/pending-offsets.ts';
+import { allowInternalErrors } from '../../../support/harness/internal-errors.ts';
+import { repeatAlone, scaled, seedOr, thinned } from '../../../support/harness/switches.ts';
+import { withoutStacks } from '../../stacks.ts';
+import { PartitionedWorld } from '../world.ts';
+import { KafkaWorld } from './world.ts';
+import { WindowWorld } from './window-world.ts';
 
 const SEEDS = scaled(20);
 const FIRST_SEED = seedOr(1);

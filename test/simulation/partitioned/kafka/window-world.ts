@@ -1,6 +1,6 @@
-import type { Broker } from '../../../../src/core/broker-api.js';
-import type { WindowOutcome } from '../../../../src/core/window-types.js';
-import { batchOf } from '../../../support/core/batches.js';
+import type { Broker } from '../../../../src/core/broker-api.ts';
+import type { WindowOutcome } from '../../../../src/core/window-types.ts';
+import { batchOf } from '../../../support/core/batches.ts';
 import {
   createWindow,
   deadOffsets,
@@ -10,11 +10,11 @@ import {
   settle,
   sharingFormat,
   WINDOW,
-} from '../../../support/core/windows.js';
-import { Disasters } from '../../disasters.js';
-import { Violation } from '../../history.js';
-import type { Member } from '../member.js';
-import { PartitionedWorld } from '../world.js';
+} from '../../../support/core/windows.ts';
+import { Disasters } from '../../disasters.ts';
+import { Violation } from '../../history.ts';
+import type { Member } from '../member.ts';
+import { PartitionedWorld } from '../world.ts';
 
 const RECORDS = 400;
 const TROUBLE_MS = 5_000;

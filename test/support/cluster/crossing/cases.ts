@@ -1,16 +1,16 @@
 // One case for each field of each table in src/cluster/remote/fields, on each way that its type takes.
-import * as answers from '../../../../src/cluster/remote/fields/answers.js';
-import * as browseRequests from '../../../../src/cluster/remote/fields/browse-requests.js';
-import * as logRequests from '../../../../src/cluster/remote/fields/log-requests.js';
-import * as queueRequests from '../../../../src/cluster/remote/fields/queue-requests.js';
-import * as settings from '../../../../src/cluster/remote/fields/settings.js';
-import type { Field } from '../../../../src/cluster/remote/fields/table.js';
-import type { Build } from './link.js';
-import { ANSWERS } from './samples/answers.js';
-import { BROWSE_REQUESTS } from './samples/browse-requests.js';
-import { LOG_REQUESTS } from './samples/log-requests.js';
-import { QUEUE_REQUESTS } from './samples/queue-requests.js';
-import { SETTINGS } from './samples/settings.js';
+import * as answers from '../../../../src/cluster/remote/fields/answers.ts';
+import * as browseRequests from '../../../../src/cluster/remote/fields/browse-requests.ts';
+import * as logRequests from '../../../../src/cluster/remote/fields/log-requests.ts';
+import * as queueRequests from '../../../../src/cluster/remote/fields/queue-requests.ts';
+import * as settings from '../../../../src/cluster/remote/fields/settings.ts';
+import type { Field } from '../../../../src/cluster/remote/fields/table.ts';
+import type { Build } from './link.ts';
+import { ANSWERS } from './samples/answers.ts';
+import { BROWSE_REQUESTS } from './samples/browse-requests.ts';
+import { LOG_REQUESTS } from './samples/log-requests.ts';
+import { QUEUE_REQUESTS } from './samples/queue-requests.ts';
+import { SETTINGS } from './samples/settings.ts';
 
 export const SAMPLES = [...QUEUE_REQUESTS, ...BROWSE_REQUESTS, ...LOG_REQUESTS, ...ANSWERS, ...SETTINGS];
 

@@ -1,15 +1,15 @@
 // Joins the two sides of a partition's session without a bus, so that a test sees their bytes. Each side may be of another release.
-import { ByteReader, ByteWriter } from '../../../../src/base/bytes.js';
-import { ManualClock } from '../../../../src/base/clock.js';
-import { silentLog } from '../../../../src/base/log.js';
-import { decodeChanges, encodeChanges, factFrames } from '../../../../src/cluster/catalog/frames.js';
-import { withFeatures } from '../../../../src/cluster/features.js';
-import type { Partition } from '../../../../src/cluster/partitions/partition.js';
-import type { SessionListener } from '../../../../src/cluster/remote/link.js';
-import { LostReceives } from '../../../../src/cluster/remote/lost-receives.js';
-import { attachPartition } from '../../../../src/cluster/remote/remote-partition.js';
-import { ServedPartition } from '../../../../src/cluster/remote/served-partition.js';
-import { MessageView } from '../../../../src/core/message-codec.js';
+import { ByteReader, ByteWriter } from '../../../../src/base/bytes.ts';
+import { ManualClock } from '../../../../src/base/clock.ts';
+import { silentLog } from '../../../../src/base/log.ts';
+import { decodeChanges, encodeChanges, factFrames } from '../../../../src/cluster/catalog/frames.ts';
+import { withFeatures } from '../../../../src/cluster/features.ts';
+import type { Partition } from '../../../../src/cluster/partitions/partition.ts';
+import type { SessionListener } from '../../../../src/cluster/remote/link.ts';
+import { LostReceives } from '../../../../src/cluster/remote/lost-receives.ts';
+import { attachPartition } from '../../../../src/cluster/remote/remote-partition.ts';
+import { ServedPartition } from '../../../../src/cluster/remote/served-partition.ts';
+import { MessageView } from '../../../../src/core/message-codec.ts';
 
 export const THIS_BUILD = {
   attachPartition,

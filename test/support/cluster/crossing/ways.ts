@@ -1,9 +1,9 @@
 // The ways on which a value reaches another node.
-import { ByteWriter } from '../../../../src/base/bytes.js';
-import type { Partition } from '../../../../src/cluster/partitions/partition.js';
-import { encodeMessage, type MessageView } from '../../../../src/core/message-codec.js';
-import { callLeader, type Crossing } from './link.js';
-import { channel } from './values.js';
+import { ByteWriter } from '../../../../src/base/bytes.ts';
+import type { Partition } from '../../../../src/cluster/partitions/partition.ts';
+import { encodeMessage, type MessageView } from '../../../../src/core/message-codec.ts';
+import { callLeader, type Crossing } from './link.ts';
+import { channel } from './values.ts';
 
 export type Fields = Record<string, unknown>;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { EXAMPLES } from './examples.js';
-import { canRun, RUN_MS_MAX, runExample } from './run-example.js';
+import { EXAMPLES } from './examples.ts';
+import { canRun, RUN_MS_MAX, runExample } from './run-example.ts';
 
 // `npm run test:extended -- examples` runs those in other languages, whose kits test/system/kits tests.
 for (const example of EXAMPLES.filter(({ name }) => name === 'node')) {

@@ -1,4 +1,4 @@
-import { goTest, junit, pytest, vitest, type Runner } from './runners.js';
+import { goTest, junit, pytest, vitest, type Runner } from './runners.ts';
 
 /** A change to an application's source, and the test that must then fail. */
 export interface Bug {

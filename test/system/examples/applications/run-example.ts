@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { MAIN, ROOT } from '../../../../scripts/release/stage.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import type { Bug, Example } from './examples.js';
+import { MAIN, ROOT } from '../../../../scripts/release/stage.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import type { Bug, Example } from './examples.ts';
 
 export const RUN_MS_MAX = 600_000;
 const FURTHER_ROUND_MS_MAX = 20_000;

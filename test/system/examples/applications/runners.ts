@@ -1,11 +1,11 @@
 // How each language's tests are built and started. They use the kits' sources, because test/system/kits covers the packages.
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { ROOT } from '../../../../scripts/release/stage.js';
-import { runTool } from '../../../../scripts/release/step.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, javaWith, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { EXAMPLE_JARS, GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
+import { ROOT } from '../../../../scripts/release/stage.ts';
+import { runTool } from '../../../../scripts/release/step.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, javaWith, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { EXAMPLE_JARS, GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.ts';
 
 export interface Runner {
   isInstalled(): boolean;

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { AmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { startAmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { CLIENT_SCENARIOS } from '../../../clients/amqp/client-scenarios.js';
+import type { AmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { startAmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { CLIENT_SCENARIOS } from '../../../clients/amqp/client-scenarios.ts';
 
 let server: AmqpServer;
 beforeAll(async () => {

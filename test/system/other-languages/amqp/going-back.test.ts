@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Message } from 'amqplib';
 import { expect, it, onTestFinished } from 'vitest';
-import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../clients/amqp/rabbitmq.js';
-import { spawnBroker } from '../../../support/broker/process.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../clients/amqp/rabbitmq.ts';
+import { spawnBroker } from '../../../support/broker/process.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
 import {
   bodiesOf,
   EVERYTHING,
@@ -18,7 +18,7 @@ import {
   startCommand,
   takeAll,
   until,
-} from './migration/parties.js';
+} from './migration/parties.ts';
 
 const PAGE = join(import.meta.dirname, '../../../../docs/migrate/rabbitmq-back.md');
 const VHOST = 'eu/shop 1.ü';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.js';
-import { startAmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { rabbitMqInstalled, startRabbitMq } from '../../../clients/amqp/rabbitmq.js';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { startAmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { rabbitMqInstalled, startRabbitMq } from '../../../clients/amqp/rabbitmq.ts';
 
 /** Where a broker and its management API are. */
 interface Target {

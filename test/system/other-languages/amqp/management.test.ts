@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { MemoryJournal } from '../../../../src/journal/memory/index.js';
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.js';
-import type { AmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { ONE_NODE, startAmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { call, get } from '../../../clients/amqp/management-call.js';
+import { MemoryJournal } from '../../../../src/journal/memory/index.ts';
+import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import type { AmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { ONE_NODE, startAmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { call, get } from '../../../clients/amqp/management-call.ts';
 
 const config = { managementEnable: true, managementPort: 0 };
 

@@ -10,9 +10,9 @@ import {
   scrape,
   startWithMetrics,
   type Series,
-} from '../../../clients/amqp/metrics-traffic.js';
-import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../clients/amqp/rabbitmq.js';
-import { freePort } from '../../../support/harness/free-port.js';
+} from '../../../clients/amqp/metrics-traffic.ts';
+import { RABBITMQ_4, rabbitMq4Installed, startRabbitMq } from '../../../clients/amqp/rabbitmq.ts';
+import { freePort } from '../../../support/harness/free-port.ts';
 
 const FAMILIES = ['coarse_metrics', 'consumer_count', 'metrics', 'delivery_metrics', 'exchange_metrics'];
 const PATHS = {

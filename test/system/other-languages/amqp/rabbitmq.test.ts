@@ -1,9 +1,9 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CLIENT_SCENARIOS } from '../../../clients/amqp/client-scenarios.js';
-import { runProbe } from '../../../clients/amqp/probe-run.js';
+import { CLIENT_SCENARIOS } from '../../../clients/amqp/client-scenarios.ts';
+import { runProbe } from '../../../clients/amqp/probe-run.ts';
 import recorded from '../../../clients/amqp/rabbitmq-3.10-answers.json' with { type: 'json' };
-import type { RabbitMq } from '../../../clients/amqp/rabbitmq.js';
-import { rabbitMqInstalled, startRabbitMq } from '../../../clients/amqp/rabbitmq.js';
+import type { RabbitMq } from '../../../clients/amqp/rabbitmq.ts';
+import { rabbitMqInstalled, startRabbitMq } from '../../../clients/amqp/rabbitmq.ts';
 
 const ANSWERS: Readonly<Record<string, readonly string[]>> = recorded;
 

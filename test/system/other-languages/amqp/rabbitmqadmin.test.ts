@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { startAmqpServer } from '../../../clients/amqp/amqp-server.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { pythonWith } from '../../../support/harness/foreign.js';
+import { startAmqpServer } from '../../../clients/amqp/amqp-server.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { pythonWith } from '../../../support/harness/foreign.ts';
 
 const ADMIN = (() => {
   const plugins = '/usr/lib/rabbitmq/lib';

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EVERY_LISTENER, spawnBroker } from '../../../support/broker/process.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { freePort } from '../../../support/harness/free-port.js';
+import { EVERY_LISTENER, spawnBroker } from '../../../support/broker/process.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { freePort } from '../../../support/harness/free-port.ts';
 
 const folder = temporaryFolder();
 afterAll(() => folder.remove());

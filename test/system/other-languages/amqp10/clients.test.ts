@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, javaWithAmqp10, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { AMQP10_JARS, GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
+import { useServer } from '../../../support/broker/server.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, javaWithAmqp10, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { AMQP10_JARS, GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.ts';
 
 /*
  * Each of RabbitMQ's clients binds a quorum queue and a stream to an exchange, sends two messages and an unroutable one, receives them

@@ -2,8 +2,8 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { pythonWith } from '../../../support/harness/foreign.js';
-import { CREDENTIALS, Queues, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.js';
+import { pythonWith } from '../../../support/harness/foreign.ts';
+import { CREDENTIALS, Queues, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.ts';
 
 /** What Celery's workers speak SQS with, where a machine has it with all that its SQS transport needs. */
 const python = pythonWith('boto3, pycurl, kombu.transport.SQS');

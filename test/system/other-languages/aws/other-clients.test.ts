@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.js';
+import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.ts';
 import {
   awsCli,
   boto,
@@ -9,7 +9,7 @@ import {
   scenario,
   scenarioWithMoto,
   type Transcript,
-} from '../../../clients/aws/foreign-clients.js';
+} from '../../../clients/aws/foreign-clients.ts';
 
 const SCRIPT = 'scenario.py';
 let server: AwsServer;

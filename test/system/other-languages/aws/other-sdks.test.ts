@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, javaWithAwsSdk } from '../../../support/harness/foreign.js';
-import { GO_PROGRAMS, JAVA_SDK } from '../../../support/harness/sdks.js';
-import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.js';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, javaWithAwsSdk } from '../../../support/harness/foreign.ts';
+import { GO_PROGRAMS, JAVA_SDK } from '../../../support/harness/sdks.ts';
+import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.ts';
 
 /* Amazon's SDKs for Java 2 and Go v2, each with its own program, against an endpoint that checks signatures. */
 const run = promisify(execFile);

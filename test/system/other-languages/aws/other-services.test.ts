@@ -2,9 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { folderWith, startDev } from '../../../support/broker/dev.js';
-import { pythonWithSdk } from '../../../support/harness/foreign.js';
-import { PYTHON_SDKS } from '../../../support/harness/sdks.js';
+import { folderWith, startDev } from '../../../support/broker/dev.ts';
+import { pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { PYTHON_SDKS } from '../../../support/harness/sdks.ts';
 
 const python = pythonWithSdk(PYTHON_SDKS.otherServices);
 const PROGRAMS = join(import.meta.dirname, 'other-services');

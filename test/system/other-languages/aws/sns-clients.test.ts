@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.js';
+import { CREDENTIALS, startAwsServer, type AwsServer } from '../../../clients/aws/aws-server.ts';
 import {
   awsCli,
   boto,
@@ -8,8 +8,8 @@ import {
   scenario,
   scenarioWithMoto,
   type Transcript,
-} from '../../../clients/aws/foreign-clients.js';
-import { Hook, Topics } from '../../../clients/aws/sns-rig.js';
+} from '../../../clients/aws/foreign-clients.ts';
+import { Hook, Topics } from '../../../clients/aws/sns-rig.ts';
 
 const SCRIPT = 'sns_scenario.py';
 let server: AwsServer;

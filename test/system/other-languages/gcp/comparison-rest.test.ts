@@ -1,8 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
-import { eventually } from '../../../clients/gcp/clients.js';
-import { emulatorJar, startEmulator, type Emulator } from '../../../clients/gcp/emulator.js';
-import { PushEndpoint } from '../../../clients/gcp/push-endpoint.js';
+import { useServer } from '../../../support/broker/server.ts';
+import { eventually } from '../../../clients/gcp/clients.ts';
+import { emulatorJar, startEmulator, type Emulator } from '../../../clients/gcp/emulator.ts';
+import { PushEndpoint } from '../../../clients/gcp/push-endpoint.ts';
 
 // The same REST requests to this broker and to Google's emulator, one after the other: status and body, ids and times masked.
 

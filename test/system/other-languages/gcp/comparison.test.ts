@@ -1,14 +1,14 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
+import { useServer } from '../../../support/broker/server.ts';
 import {
   connectClients,
   PROJECT,
   subscriptionName,
   topicName,
   type Clients,
-} from '../../../clients/gcp/clients.js';
-import { emulatorJar, startEmulator, type Emulator } from '../../../clients/gcp/emulator.js';
+} from '../../../clients/gcp/clients.ts';
+import { emulatorJar, startEmulator, type Emulator } from '../../../clients/gcp/emulator.ts';
 
 // The same calls against this broker and against Google's emulator. Each gives a status, or what was worth looking at.
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { urlOf, useServer } from '../../../support/broker/server.js';
-import { gcloudPubsub, gcloudSdk } from '../../../clients/gcp/gcloud.js';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { urlOf, useServer } from '../../../support/broker/server.ts';
+import { gcloudPubsub, gcloudSdk } from '../../../clients/gcp/gcloud.ts';
 
 describe.skipIf(gcloudSdk() === undefined)('gcloud pubsub', () => {
   const server = useServer({ connectors: ['gcp'], config: { store: { engine: 'memory' } } });

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
-import { startServer } from '../../../support/broker/server.js';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { GO_PROGRAMS, PYTHON_SDKS } from '../../../support/harness/sdks.ts';
+import { startServer } from '../../../support/broker/server.ts';
 
 const folder = fileURLToPath(new URL('../../../clients/gcp/foreign', import.meta.url));
 const python = pythonWithSdk(PYTHON_SDKS.pubsub);

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../../support/broker/server.js';
-import { javaTool } from '../../../support/protocol-helpers/kafka-java.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { javaWithKafka } from '../../../support/harness/foreign.js';
+import { startServer } from '../../../support/broker/server.ts';
+import { javaTool } from '../../../support/protocol-helpers/kafka-java.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { javaWithKafka } from '../../../support/harness/foreign.ts';
 
 const SCRAM = `security.protocol=SASL_PLAINTEXT
 sasl.mechanism=SCRAM-SHA-512

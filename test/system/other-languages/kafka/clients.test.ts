@@ -2,13 +2,13 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { readBatchHeader, splitBatches } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { batchOf, fetchFrom, produce, wireOf } from '../../../clients/kafka/kafka-server.js';
-import { useServer } from '../../../support/broker/server.js';
-import type { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, javaWithKafka, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { GO_PROGRAMS, KAFKA_JARS, PYTHON_SDKS } from '../../../support/harness/sdks.js';
+import { readBatchHeader, splitBatches } from '../../../../src/connectors/kafka/wire/batch/header.ts';
+import { batchOf, fetchFrom, produce, wireOf } from '../../../clients/kafka/kafka-server.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import type { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, javaWithKafka, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { GO_PROGRAMS, KAFKA_JARS, PYTHON_SDKS } from '../../../support/harness/sdks.ts';
 
 /*
  * Each client has a program that logs in with SCRAM, takes these steps and prints the records that it reads:

@@ -1,22 +1,22 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.js';
-import { splitBatches } from '../../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords } from '../../../../src/connectors/kafka/wire/batch/records.js';
+import { buildBatch } from '../../../../src/connectors/kafka/wire/batch/build.ts';
+import { splitBatches } from '../../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords } from '../../../../src/connectors/kafka/wire/batch/records.ts';
 import {
   APIS,
   encodeRequest,
   encodeResponse,
   type Api,
-} from '../../../../src/connectors/kafka/wire/codec.js';
-import { errorName } from '../../../../src/connectors/kafka/wire/errors.js';
-import { javaTool, startRealKafka, type RealKafka } from '../../../support/protocol-helpers/kafka-java.js';
-import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { javaWithKafka } from '../../../support/harness/foreign.js';
-import { randomFrom } from '../../../support/harness/random.js';
-import { INVALID_BATCH_BYTES_MAX, INVALID_BATCHES, sampleRecords } from '../../../support/kafka/batches.js';
-import { randomMessage } from '../../../support/kafka/random-message.js';
+} from '../../../../src/connectors/kafka/wire/codec.ts';
+import { errorName } from '../../../../src/connectors/kafka/wire/errors.ts';
+import { javaTool, startRealKafka, type RealKafka } from '../../../support/protocol-helpers/kafka-java.ts';
+import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { javaWithKafka } from '../../../support/harness/foreign.ts';
+import { randomFrom } from '../../../support/harness/random.ts';
+import { INVALID_BATCH_BYTES_MAX, INVALID_BATCHES, sampleRecords } from '../../../support/kafka/batches.ts';
+import { randomMessage } from '../../../support/kafka/random-message.ts';
 
 const isMissing = javaWithKafka() === undefined;
 const source = (name: string): string => join(import.meta.dirname, 'java', name);

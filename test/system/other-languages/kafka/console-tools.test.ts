@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { autoCreate, batchOf, produce, wireOf } from '../../../clients/kafka/kafka-server.js';
-import { useServer } from '../../../support/broker/server.js';
-import { javaTool } from '../../../support/protocol-helpers/kafka-java.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { javaWithKafka } from '../../../support/harness/foreign.js';
+import { autoCreate, batchOf, produce, wireOf } from '../../../clients/kafka/kafka-server.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { javaTool } from '../../../support/protocol-helpers/kafka-java.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { javaWithKafka } from '../../../support/harness/foreign.ts';
 
 describe.skipIf(javaWithKafka() === undefined)("Kafka's console tools", () => {
   const kafka = { groupInitialRebalanceDelayMs: 0 };

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
-import { javaTool } from '../../../support/protocol-helpers/kafka-java.js';
-import { javaWithKafka } from '../../../support/harness/foreign.js';
+import { useServer } from '../../../support/broker/server.ts';
+import { javaTool } from '../../../support/protocol-helpers/kafka-java.ts';
+import { javaWithKafka } from '../../../support/harness/foreign.ts';
 
 describe.skipIf(javaWithKafka() === undefined)("Kafka's Java consumer and group command", () => {
   const kafka = { groupInitialRebalanceDelayMs: 0, groupConsumerHeartbeatIntervalMs: 100 };

@@ -1,10 +1,10 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf } from '../../../support/harness/foreign.js';
-import { GO_PROGRAMS } from '../../../support/harness/sdks.js';
+import { useServer } from '../../../support/broker/server.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf } from '../../../support/harness/foreign.ts';
+import { GO_PROGRAMS } from '../../../support/harness/sdks.ts';
 
 const TIMEOUT_MS = 300_000;
 const go = goWithModulesOf(GO_PROGRAMS.kafkaGo);

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { ConfigResourceTypes, Kafka, type KafkaMessage, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { codeOf } from '../../../manual/blocks.js';
-import { folderWith, startDev } from '../../../support/broker/dev.js';
-import { programArguments } from '../../../support/broker/process.js';
-import { startJava, startRealKafka } from '../../../support/protocol-helpers/kafka-java.js';
-import { javaWith, program } from '../../../support/harness/foreign.js';
-import { KAFKA_JARS, MIRROR_MAKER_JARS } from '../../../support/harness/sdks.js';
+import { codeOf } from '../../../manual/blocks.ts';
+import { folderWith, startDev } from '../../../support/broker/dev.ts';
+import { programArguments } from '../../../support/broker/process.ts';
+import { startJava, startRealKafka } from '../../../support/protocol-helpers/kafka-java.ts';
+import { javaWith, program } from '../../../support/harness/foreign.ts';
+import { KAFKA_JARS, MIRROR_MAKER_JARS } from '../../../support/harness/sdks.ts';
 
 const PATIENCE = { timeout: 150_000, interval: 1000 };
 const CLIENT = { logLevel: logLevel.NOTHING, connectionTimeout: 60_000, retry: { retries: 10 } };

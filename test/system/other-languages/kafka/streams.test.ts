@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { Kafka, logLevel } from 'kafkajs';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { batchOf, connected, fetchFrom, produce } from '../../../clients/kafka/kafka-server.js';
-import { spawnBroker } from '../../../support/broker/process.js';
-import { startJava } from '../../../support/protocol-helpers/kafka-java.js';
-import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { javaWithKafka } from '../../../support/harness/foreign.js';
-import { freePorts } from '../../../support/harness/free-port.js';
+import { batchOf, connected, fetchFrom, produce } from '../../../clients/kafka/kafka-server.ts';
+import { spawnBroker } from '../../../support/broker/process.ts';
+import { startJava } from '../../../support/protocol-helpers/kafka-java.ts';
+import { KafkaWireClient } from '../../../support/protocol-helpers/kafka-wire.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { javaWithKafka } from '../../../support/harness/foreign.ts';
+import { freePorts } from '../../../support/harness/free-port.ts';
 
 const WORDS = ['ant', 'bee', 'cat', 'dog', 'eel'];
 const PARTITIONS = 3;

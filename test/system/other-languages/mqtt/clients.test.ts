@@ -2,10 +2,10 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { useServer } from '../../../support/broker/server.js';
-import { RawMqtt } from '../../../support/protocol-helpers/mqtt-wire.js';
-import { program, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { PYTHON_SDKS } from '../../../support/harness/sdks.js';
+import { useServer } from '../../../support/broker/server.ts';
+import { RawMqtt } from '../../../support/protocol-helpers/mqtt-wire.ts';
+import { program, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { PYTHON_SDKS } from '../../../support/harness/sdks.ts';
 
 const python = pythonWithSdk(PYTHON_SDKS.mqtt);
 const server = useServer({ connectors: ['mqtt'] });

@@ -3,10 +3,10 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { pythonWithSdk } from '../../../support/harness/foreign.js';
-import { PYTHON_SDKS } from '../../../support/harness/sdks.js';
-import { startNativeServer } from '../../../clients/native/native-server.js';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { PYTHON_SDKS } from '../../../support/harness/sdks.ts';
+import { startNativeServer } from '../../../clients/native/native-server.ts';
 
 const scenario = fileURLToPath(new URL('../../../clients/native/foreign/scenario.py', import.meta.url));
 const python = pythonWithSdk(PYTHON_SDKS.kubemq);

@@ -6,7 +6,7 @@ import {
   program,
   pythonWithSdk,
   rubyWith,
-} from '../../../support/harness/foreign.js';
+} from '../../../support/harness/foreign.ts';
 import {
   AMQP10_JARS,
   GO_PROGRAMS,
@@ -15,7 +15,7 @@ import {
   PYTHON_SDKS,
   SERVICE_BUS_JARS,
   SPRING_JARS,
-} from '../../../support/harness/sdks.js';
+} from '../../../support/harness/sdks.ts';
 
 export interface ClientProgram {
   readonly name: string;

@@ -1,14 +1,14 @@
 // Takes every client library, side by side and with its default recovery, through three outages. See README.md.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { Cluster, clusterMissing } from '../../../support/deployments/cluster.js';
-import type { BrokerNode } from '../../../support/deployments/deployment.js';
-import { Program } from '../../../support/deployments/program.js';
-import { Patience } from '../../../support/harness/patience.js';
-import { mockProvider } from '../../../support/broker/mock-provider.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { PROGRAMS } from './programs.js';
-import { Relay } from './relay.js';
+import { Cluster, clusterMissing } from '../../../support/deployments/cluster.ts';
+import type { BrokerNode } from '../../../support/deployments/deployment.ts';
+import { Program } from '../../../support/deployments/program.ts';
+import { Patience } from '../../../support/harness/patience.ts';
+import { mockProvider } from '../../../support/broker/mock-provider.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { PROGRAMS } from './programs.ts';
+import { Relay } from './relay.ts';
 
 const LISTENERS = [
   'amqp',

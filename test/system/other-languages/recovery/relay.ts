@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import type { BrokerNode } from '../../../support/deployments/deployment.js';
+import type { BrokerNode } from '../../../support/deployments/deployment.ts';
 
 /** A load balancer on loopback that sends each connection to the first node that is running. */
 export class Relay {

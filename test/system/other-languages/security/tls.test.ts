@@ -8,12 +8,12 @@ import { PubSub } from '@google-cloud/pubsub';
 import { connect, credentials as amqpCredentials } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.js';
-import { TestAuthority, writePems, type Certificate } from '../../../support/harness/certificates.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { program } from '../../../support/harness/foreign.js';
-import { NativeClient } from '../../../support/protocol-helpers/native-client.js';
-import { startServer } from '../../../support/broker/server.js';
+import type { RunningBroker } from '../../../../src/app/index.ts';
+import { TestAuthority, writePems, type Certificate } from '../../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { program } from '../../../support/harness/foreign.ts';
+import { NativeClient } from '../../../support/protocol-helpers/native-client.ts';
+import { startServer } from '../../../support/broker/server.ts';
 
 const folder = temporaryFolder();
 let authority: TestAuthority;

@@ -3,11 +3,11 @@ import { delimiter, dirname, join } from 'node:path';
 import { realpathSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer } from '../../../support/broker/server.js';
-import { TestAuthority, writePems } from '../../../support/harness/certificates.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { javaWith } from '../../../support/harness/foreign.js';
-import { SERVICE_BUS_JMS_JARS } from '../../../support/harness/sdks.js';
+import { startServer } from '../../../support/broker/server.ts';
+import { TestAuthority, writePems } from '../../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { javaWith } from '../../../support/harness/foreign.ts';
+import { SERVICE_BUS_JMS_JARS } from '../../../support/harness/sdks.ts';
 
 const run = promisify(execFile);
 const TIMEOUT_MS = 300_000;

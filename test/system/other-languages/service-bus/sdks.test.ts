@@ -2,12 +2,12 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { startServer, urlOf } from '../../../support/broker/server.js';
-import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.js';
-import { createLocalCertificate, writePems } from '../../../support/harness/certificates.js';
-import { temporaryFolder } from '../../../support/harness/folder.js';
-import { goWithModulesOf, javaWithServiceBus, pythonWithSdk } from '../../../support/harness/foreign.js';
-import { GO_PROGRAMS, PYTHON_SDKS, SERVICE_BUS_JARS } from '../../../support/harness/sdks.js';
+import { startServer, urlOf } from '../../../support/broker/server.ts';
+import { BUILD_ENVIRONMENT } from '../../../support/deploy-files/testing-examples.ts';
+import { createLocalCertificate, writePems } from '../../../support/harness/certificates.ts';
+import { temporaryFolder } from '../../../support/harness/folder.ts';
+import { goWithModulesOf, javaWithServiceBus, pythonWithSdk } from '../../../support/harness/foreign.ts';
+import { GO_PROGRAMS, PYTHON_SDKS, SERVICE_BUS_JARS } from '../../../support/harness/sdks.ts';
 
 /*
  * Each SDK has a program that takes the same steps, and prints one line for each: its name and what it saw. The programs create their

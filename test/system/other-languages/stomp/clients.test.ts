@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { channelName } from '../../../../src/core/channel-name.js';
-import { useServer } from '../../../support/broker/server.js';
-import { javaWithSpring, program, pythonWith } from '../../../support/harness/foreign.js';
-import { SPRING_JARS } from '../../../support/harness/sdks.js';
+import { channelName } from '../../../../src/core/channel-name.ts';
+import { useServer } from '../../../support/broker/server.ts';
+import { javaWithSpring, program, pythonWith } from '../../../support/harness/foreign.ts';
+import { SPRING_JARS } from '../../../support/harness/sdks.ts';
 
 const run = promisify(execFile);
 const [python, java, browserPath] = [pythonWith('stomp'), javaWithSpring(), program('chromium')];

@@ -1,7 +1,7 @@
-import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.js';
-import { unified } from '../collection-kinds.js';
-import { calculate, type Numeric } from '../numbers.js';
-import { isDeployed } from '../unknowns.js';
+import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { unified } from '../collection-kinds.ts';
+import { calculate, type Numeric } from '../numbers.ts';
+import { isDeployed } from '../unknowns.ts';
 import {
   Deferred,
   distinct,
@@ -19,8 +19,8 @@ import {
   convertToString,
   ValueSet,
   type Value,
-} from '../values.js';
-import type { Functions } from './index.js';
+} from '../values.ts';
+import type { Functions } from './index.ts';
 
 /** Terraform's own limit. */
 const RANGE_ITEMS_MAX = 1_024;

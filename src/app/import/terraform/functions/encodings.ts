@@ -1,15 +1,15 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, statSync, type Stats } from 'node:fs';
 import { isAbsolute, join, posix, resolve } from 'node:path';
-import { tryJson } from '../../../../input/files/json.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import { FileError, readTextFile } from '../../../../input/files/read-file.js';
-import { Unquoted } from '../../../../input/files/scalars.js';
-import { parseYaml } from '../../../../input/files/yaml.js';
-import { notKnown } from '../../../../connectors/kit/not-known.js';
-import type { Evaluator } from '../evaluator.js';
-import { fail, fromPlain, identityOf, mapOf, convertToString, ValueSet, type Value } from '../values.js';
-import type { Functions } from './index.js';
+import { tryJson } from '../../../../input/files/json.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { FileError, readTextFile } from '../../../../input/files/read-file.ts';
+import { Unquoted } from '../../../../input/files/scalars.ts';
+import { parseYaml } from '../../../../input/files/yaml.ts';
+import { notKnown } from '../../../../connectors/kit/not-known.ts';
+import type { Evaluator } from '../evaluator.ts';
+import { fail, fromPlain, identityOf, mapOf, convertToString, ValueSet, type Value } from '../values.ts';
+import type { Functions } from './index.ts';
 
 /** The size of a file that a function reads. */
 const FILE_BYTES_MAX = 1024 * 1024;

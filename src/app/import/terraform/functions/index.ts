@@ -1,10 +1,10 @@
-import { notKnown } from '../../../../connectors/kit/not-known.js';
-import { allStructural, asUniform, kindOf, withKind } from '../collection-kinds.js';
-import type { Evaluator } from '../evaluator.js';
-import { isList, listOf, type Value, type ValueMap } from '../values.js';
-import { COLLECTION_FUNCTIONS } from './collections.js';
-import { ENCODING_FUNCTIONS } from './encodings.js';
-import { SCALAR_FUNCTIONS } from './scalars.js';
+import { notKnown } from '../../../../connectors/kit/not-known.ts';
+import { allStructural, asUniform, kindOf, withKind } from '../collection-kinds.ts';
+import type { Evaluator } from '../evaluator.ts';
+import { isList, listOf, type Value, type ValueMap } from '../values.ts';
+import { COLLECTION_FUNCTIONS } from './collections.ts';
+import { ENCODING_FUNCTIONS } from './encodings.ts';
+import { SCALAR_FUNCTIONS } from './scalars.ts';
 
 /** An argument can be NotKnown, and is undefined if it is missing. The conversions in `values.ts` throw for both. */
 export type Functions = Readonly<Record<string, (values: readonly Value[], evaluator: Evaluator) => Value>>;

@@ -1,8 +1,8 @@
 import { createContext, Script } from 'node:vm';
-import type { ExpansionBudget } from '../../../../input/files/expansion.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import { notKnown } from '../../../../connectors/kit/not-known.js';
-import { fromPlain, type Value } from '../values.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { notKnown } from '../../../../connectors/kit/not-known.ts';
+import { fromPlain, type Value } from '../values.ts';
 
 /** Terraform matches in linear time. JavaScript backtracks, so a search needs a deadline. */
 const SEARCH_MS_MAX = 2_000;

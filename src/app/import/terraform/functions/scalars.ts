@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
-import type { ExpansionBudget } from '../../../../input/files/expansion.js';
-import { notKnown } from '../../../../connectors/kit/not-known.js';
-import { compare, rounded, type Numeric } from '../numbers.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { notKnown } from '../../../../connectors/kit/not-known.ts';
+import { compare, rounded, type Numeric } from '../numbers.ts';
 import {
   fail,
   flagOf,
@@ -13,9 +13,9 @@ import {
   numericOf,
   convertToString,
   type Value,
-} from '../values.js';
-import type { Functions } from './index.js';
-import { matchesOf, replaceMatches } from './patterns.js';
+} from '../values.ts';
+import type { Functions } from './index.ts';
+import { matchesOf, replaceMatches } from './patterns.ts';
 
 const VERB = /%([-+0# ]*)(\d*)(?:\.(\d+))?(?:\[(\d+)\])?([a-zA-Z%])/g;
 const RADIXES: Readonly<Record<string, number>> = { d: 10, b: 2, o: 8, x: 16, X: 16 };

@@ -1,10 +1,10 @@
-import { stringifyMember } from '../../../../base/exact-json.js';
-import { parseJson } from '../../../../input/files/json.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { literal, numberLiteral, type Expression } from './expression.js';
-import type { Attribute, Block, Body, Position } from './outline.js';
-import { inFile, type Syntax } from './syntax.js';
+import { stringifyMember } from '../../../../base/exact-json.ts';
+import { parseJson } from '../../../../input/files/json.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { literal, numberLiteral, type Expression } from './expression.ts';
+import type { Attribute, Block, Body, Position } from './outline.ts';
+import { inFile, type Syntax } from './syntax.ts';
 
 /** The number of labels of each top-level block that is read. */
 const LABELS: Readonly<Record<string, number>> = {

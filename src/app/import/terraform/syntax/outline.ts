@@ -1,5 +1,5 @@
-import { ContentError, pastingError } from '../../../../input/files/problem.js';
-import type { Expression } from './expression.js';
+import { ContentError, pastingError } from '../../../../input/files/problem.ts';
+import type { Expression } from './expression.ts';
 
 /** Levels of blocks, brackets and operators that enclose each other. The parser's work grows with their number. */
 const NESTING_MAX = 200;

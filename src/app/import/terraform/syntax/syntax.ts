@@ -1,9 +1,9 @@
-import type { ExpansionBudget } from '../../../../input/files/expansion.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import { FileError } from '../../../../input/files/read-file.js';
-import { literal, TreeReader, type Expression, type SyntaxNode } from './expression.js';
-import { Outline, type Body, type Position } from './outline.js';
-import type { ParseSource } from './parser-thread.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { FileError } from '../../../../input/files/read-file.ts';
+import { literal, TreeReader, type Expression, type SyntaxNode } from './expression.ts';
+import { Outline, type Body, type Position } from './outline.ts';
+import type { ParseSource } from './parser-thread.ts';
 
 const EXPRESSION_CHARS_MAX = 512 * 1024;
 /** The steps that a call of the parser costs, apart from those for its characters. */

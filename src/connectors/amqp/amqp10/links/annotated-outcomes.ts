@@ -1,15 +1,15 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
-import { COMMITS } from '../../../../core/ports/store-features.js';
-import type { Settling } from '../../channel/host.js';
-import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import { modified } from '../messages/modified.js';
-import { deliveryTimeOf } from '../messages/published.js';
-import { grantModify, useFeature } from '../../access/grants.js';
-import type { Fields } from '../../../../transport/amqp10/types/value.js';
-import { requeueOf } from '../../mapping/requeues.js';
-import { DURATION_MS_MAX } from '../../mapping/queue-arguments.js';
-import { counts, type Nack } from '../../../../core/lease-ends.js';
+import { COMMITS } from '../../../../core/ports/store-features.ts';
+import type { Settling } from '../../channel/host.ts';
+import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import { modified } from '../messages/modified.ts';
+import { deliveryTimeOf } from '../messages/published.ts';
+import { grantModify, useFeature } from '../../access/grants.ts';
+import type { Fields } from '../../../../transport/amqp10/types/value.ts';
+import { requeueOf } from '../../mapping/requeues.ts';
+import { DURATION_MS_MAX } from '../../mapping/queue-arguments.ts';
+import { counts, type Nack } from '../../../../core/lease-ends.ts';
 
 /** For each connection, resolves when its last such outcome has taken effect. */
 const applied = new WeakMap<TranslatedConnection, Promise<void>>();

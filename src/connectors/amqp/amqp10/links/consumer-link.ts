@@ -1,33 +1,33 @@
-import { realTime, type Timer } from '../../../../base/clock.js';
-import { RELEASED, type DeliveryState } from '../../../../transport/amqp10/delivery-state.js';
+import { realTime, type Timer } from '../../../../base/clock.ts';
+import { RELEASED, type DeliveryState } from '../../../../transport/amqp10/delivery-state.ts';
 import type {
   AttachAnswer,
   OutgoingDelivery,
   OutgoingLink,
   Sender,
   Terminus,
-} from '../../../../transport/amqp10/dialect.js';
-import { refuseSelector } from '../../../../transport/amqp10/jms-selector.js';
-import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
-import { as, NO_FIELDS } from '../../../../transport/amqp10/types/value.js';
-import { channelOf } from '../../mapping/queue-channel.js';
-import { readyCount } from '../../channel/checks.js';
-import type { Consumer } from '../../channel/consuming/consumer.js';
-import { REPLY_QUEUE } from '../../topology/direct-replies.js';
-import type { SettleHow } from '../../channel/host.js';
-import { recount } from '../../channel/remote-queue.js';
-import { AMQP_LIMITS } from '../../config.js';
-import type { Queue } from '../../model/types.js';
-import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import { EMPTY_TABLE, type FieldTable, type FieldValue } from '../../wire/field-table.js';
-import { decodeProperties } from '../../wire/properties.js';
-import { VOLATILE_QUEUE } from '../descriptor.js';
-import { endLink, notFound } from '../errors.js';
-import { Presenter } from '../messages/delivered.js';
-import { shortText } from '../messages/field-values.js';
-import { settleAnnotated } from './annotated-outcomes.js';
-import { readFilters, type Filters } from './filters.js';
+} from '../../../../transport/amqp10/dialect.ts';
+import { refuseSelector } from '../../../../transport/amqp10/jms-selector.ts';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.ts';
+import { as, NO_FIELDS } from '../../../../transport/amqp10/types/value.ts';
+import { channelOf } from '../../mapping/queue-channel.ts';
+import { readyCount } from '../../channel/checks.ts';
+import type { Consumer } from '../../channel/consuming/consumer.ts';
+import { REPLY_QUEUE } from '../../topology/direct-replies.ts';
+import type { SettleHow } from '../../channel/host.ts';
+import { recount } from '../../channel/remote-queue.ts';
+import { AMQP_LIMITS } from '../../config.ts';
+import type { Queue } from '../../model/types.ts';
+import type { ChannelDelivery, TranslatedChannel } from '../../translated/channel.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import { EMPTY_TABLE, type FieldTable, type FieldValue } from '../../wire/field-table.ts';
+import { decodeProperties } from '../../wire/properties.ts';
+import { VOLATILE_QUEUE } from '../descriptor.ts';
+import { endLink, notFound } from '../errors.ts';
+import { Presenter } from '../messages/delivered.ts';
+import { shortText } from '../messages/field-values.ts';
+import { settleAnnotated } from './annotated-outcomes.ts';
+import { readFilters, type Filters } from './filters.ts';
 import {
   dynamicTerminus,
   addressOf,
@@ -36,13 +36,13 @@ import {
   declareNamed,
   requireTemporary,
   TEMPORARY_QUEUE,
-} from './nodes.js';
-import { OverdueDeliveries } from './overdue-deliveries.js';
-import { rulesOf } from '../../rabbitmq-versions.js';
-import { decodeSelector, encodeSelector } from './queue-selector.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import { LINK_RIGHTS } from '../rights.js';
-import { addRecheck } from './rechecks.js';
+} from './nodes.ts';
+import { OverdueDeliveries } from './overdue-deliveries.ts';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import { decodeSelector, encodeSelector } from './queue-selector.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import { LINK_RIGHTS } from '../rights.ts';
+import { addRecheck } from './rechecks.ts';
 
 /** While a client drains, the pause between two looks at whether the queue has more for it. */
 const DRAIN_POLL_MS = 2;

@@ -1,19 +1,19 @@
 /** The filters of a source: which messages to deliver, and where to start in a stream. */
-import type { AttachRequest } from '../../../../transport/amqp10/dialect.js';
-import { readSelectable, selectorOf } from '../../../../transport/amqp10/jms-selector.js';
+import type { AttachRequest } from '../../../../transport/amqp10/dialect.ts';
+import { readSelectable, selectorOf } from '../../../../transport/amqp10/jms-selector.ts';
 import {
   readFields,
   readHeader,
   readProperties,
   type Properties,
-} from '../../../../transport/amqp10/message/read.js';
-import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.js';
-import { compileSelector } from '../../../../transport/amqp10/selector.js';
-import { decimalText } from '../../../../transport/amqp10/types/decimal.js';
-import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
-import { as, of, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { FieldValue } from '../../wire/field-table.js';
-import { fieldOf } from '../messages/field-values.js';
+} from '../../../../transport/amqp10/message/read.ts';
+import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.ts';
+import { compileSelector } from '../../../../transport/amqp10/selector.ts';
+import { decimalText } from '../../../../transport/amqp10/types/decimal.ts';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.ts';
+import { as, of, type Fields, type Value } from '../../../../transport/amqp10/types/value.ts';
+import type { FieldValue } from '../../wire/field-table.ts';
+import { fieldOf } from '../messages/field-values.ts';
 
 type Test = (message: Sections, now: number) => boolean;
 

@@ -1,14 +1,14 @@
 /** The queues that a link declares or needs. */
-import type { Link, Terminus } from '../../../../transport/amqp10/dialect.js';
-import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
-import { of } from '../../../../transport/amqp10/types/value.js';
-import type { TranslatedChannel } from '../../translated/channel.js';
-import { EMPTY_TABLE, stringField } from '../../wire/field-table.js';
-import { parseAddress, parseVersion2, queueAddress, type Address } from '../addresses.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import type { ConnectionContext } from '../../connection/context.js';
-import { LINK_RIGHTS } from '../rights.js';
-import { announcedRules } from '../../rabbitmq-versions.js';
+import type { Link, Terminus } from '../../../../transport/amqp10/dialect.ts';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.ts';
+import { of } from '../../../../transport/amqp10/types/value.ts';
+import type { TranslatedChannel } from '../../translated/channel.ts';
+import { EMPTY_TABLE, stringField } from '../../wire/field-table.ts';
+import { parseAddress, parseVersion2, queueAddress, type Address } from '../addresses.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import type { ConnectionContext } from '../../connection/context.ts';
+import { LINK_RIGHTS } from '../rights.ts';
+import { announcedRules } from '../../rabbitmq-versions.ts';
 
 export const TEMPORARY_QUEUE = 'temporary-queue';
 

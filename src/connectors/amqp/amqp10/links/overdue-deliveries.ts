@@ -1,7 +1,7 @@
-import { RELEASED } from '../../../../transport/amqp10/delivery-state.js';
-import type { OutgoingDelivery } from '../../../../transport/amqp10/dialect.js';
-import type { Consumer } from '../../channel/consuming/consumer.js';
-import type { TranslatedChannel } from '../../translated/channel.js';
+import { RELEASED } from '../../../../transport/amqp10/delivery-state.ts';
+import type { OutgoingDelivery } from '../../../../transport/amqp10/dialect.ts';
+import type { Consumer } from '../../channel/consuming/consumer.ts';
+import type { TranslatedChannel } from '../../translated/channel.ts';
 
 /**
  * The consumer timeout of a link in RabbitMQ 4.3. The channel requeues an overdue message, and the client is told that its delivery is

@@ -1,21 +1,21 @@
-import { MESSAGE_SECTIONS } from '../../../../core/ports/store-features.js';
-import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.js';
-import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.js';
-import { readBeginning } from '../../../../transport/amqp10/message/beginning.js';
-import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amqp10/types/errors.js';
-import { of } from '../../../../transport/amqp10/types/value.js';
-import { rulesOf } from '../../rabbitmq-versions.js';
-import { isReplyName } from '../../topology/direct-replies.js';
-import type { ChannelHost } from '../../channel/host.js';
-import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
-import { publishTarget, type PublishOutcome, type TranslatedChannel } from '../../translated/channel.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import type { PublishMethod } from '../../wire/command-reader.js';
-import { NO_PROPERTIES } from '../../wire/properties.js';
-import { ReplyError } from '../../wire/reply.js';
-import { parseVersion2, type Address } from '../addresses.js';
-import { amqpErrorOf, endLink, notFound } from '../errors.js';
-import { Converter, type Converted } from '../messages/published.js';
+import { MESSAGE_SECTIONS } from '../../../../core/ports/store-features.ts';
+import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.ts';
+import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.ts';
+import { readBeginning } from '../../../../transport/amqp10/message/beginning.ts';
+import { AmqpError, CONDITIONS, type ErrorInfo } from '../../../../transport/amqp10/types/errors.ts';
+import { of } from '../../../../transport/amqp10/types/value.ts';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import { isReplyName } from '../../topology/direct-replies.ts';
+import type { ChannelHost } from '../../channel/host.ts';
+import { reportRefusedPublish } from '../../tracing/refused-publishes.ts';
+import { publishTarget, type PublishOutcome, type TranslatedChannel } from '../../translated/channel.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import type { PublishMethod } from '../../wire/command-reader.ts';
+import { NO_PROPERTIES } from '../../wire/properties.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import { parseVersion2, type Address } from '../addresses.ts';
+import { amqpErrorOf, endLink, notFound } from '../errors.ts';
+import { Converter, type Converted } from '../messages/published.ts';
 import {
   addressOf,
   declareForLink,
@@ -23,13 +23,13 @@ import {
   dynamicTerminus,
   requireTemporary,
   TEMPORARY_QUEUE,
-} from './nodes.js';
-import { addRecheck } from './rechecks.js';
-import { useFeature } from '../../access/grants.js';
-import { pacedLink } from '../../../kit/quotas/paced-link.js';
-import { LINK_RIGHTS } from '../rights.js';
-import { describeTooLarge } from '../../publishing/too-large.js';
-import { publishRefusalCauseOf } from '../../errors.js';
+} from './nodes.ts';
+import { addRecheck } from './rechecks.ts';
+import { useFeature } from '../../access/grants.ts';
+import { pacedLink } from '../../../kit/quotas/paced-link.ts';
+import { LINK_RIGHTS } from '../rights.ts';
+import { describeTooLarge } from '../../publishing/too-large.ts';
+import { publishRefusalCauseOf } from '../../errors.ts';
 
 /** The messages of one link that may be on their way or unconfirmed. */
 const WINDOW = 4_000;

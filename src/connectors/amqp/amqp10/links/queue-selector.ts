@@ -1,12 +1,12 @@
-import type { Clock } from '../../../../base/clock.js';
-import type { MessageSelector } from '../../../../core/queue-types.js';
-import { decodeValue } from '../../../../transport/amqp10/types/decoder.js';
-import { encodeValue } from '../../../../transport/amqp10/types/encoder.js';
-import type { Fields } from '../../../../transport/amqp10/types/value.js';
-import { foreignParts } from '../../mapping/foreign-message.js';
-import { partsOf } from '../../mapping/message-origin.js';
-import { Presenter } from '../messages/delivered.js';
-import { readFilters } from './filters.js';
+import type { Clock } from '../../../../base/clock.ts';
+import type { MessageSelector } from '../../../../core/queue-types.ts';
+import { decodeValue } from '../../../../transport/amqp10/types/decoder.ts';
+import { encodeValue } from '../../../../transport/amqp10/types/encoder.ts';
+import type { Fields } from '../../../../transport/amqp10/types/value.ts';
+import { foreignParts } from '../../mapping/foreign-message.ts';
+import { partsOf } from '../../mapping/message-origin.ts';
+import { Presenter } from '../messages/delivered.ts';
+import { readFilters } from './filters.ts';
 
 /** No frame limits the properties that a filter sees. */
 const FRAME_BYTES_MAX = 2 ** 31 - 1;

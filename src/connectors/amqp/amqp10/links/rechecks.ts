@@ -1,7 +1,7 @@
 /** As in RabbitMQ, a connection's new token makes the broker check the permissions of all its links again. */
-import type { Link } from '../../../../transport/amqp10/dialect.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import { endLink } from '../errors.js';
+import type { Link } from '../../../../transport/amqp10/dialect.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import { endLink } from '../errors.ts';
 
 const checks = new WeakMap<TranslatedConnection, Map<Link, () => void>>();
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
-import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { Binding } from '../../model/types.js';
-import { EMPTY_TABLE, encodeTable, type FieldTable } from '../../wire/field-table.js';
-import { quoted } from '../addresses.js';
-import { fieldsOf } from '../messages/field-values.js';
+import { as, of, type Value } from '../../../../transport/amqp10/types/value.ts';
+import type { Binding } from '../../model/types.ts';
+import { EMPTY_TABLE, encodeTable, type FieldTable } from '../../wire/field-table.ts';
+import { quoted } from '../addresses.ts';
+import { fieldsOf } from '../messages/field-values.ts';
 import {
   argumentsIn,
   bodyFields,
@@ -14,8 +14,8 @@ import {
   StatusError,
   type Answer,
   type Request,
-} from './request.js';
-import { NODE_RIGHTS } from '../rights.js';
+} from './request.ts';
+import { NODE_RIGHTS } from '../rights.ts';
 
 type Endpoints = Pick<Binding, 'source' | 'destination' | 'routingKey'>;
 

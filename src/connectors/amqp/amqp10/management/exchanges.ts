@@ -1,5 +1,5 @@
-import { as } from '../../../../transport/amqp10/types/value.js';
-import { ReplyError } from '../../wire/reply.js';
+import { as } from '../../../../transport/amqp10/types/value.ts';
+import { ReplyError } from '../../wire/reply.ts';
 import {
   argumentsIn,
   bodyFields,
@@ -10,7 +10,7 @@ import {
   StatusError,
   type Answer,
   type Request,
-} from './request.js';
+} from './request.ts';
 
 export async function putExchange(request: Request): Promise<Answer> {
   const types = {

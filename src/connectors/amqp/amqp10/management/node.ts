@@ -1,20 +1,20 @@
 /** RabbitMQ's management over AMQP: HTTP requests as messages on a pair of links. */
-import type { Link } from '../../../../transport/amqp10/dialect.js';
-import type { NodeReply, NodeRequest, RequestNodes } from '../../../../transport/amqp10/request-nodes.js';
-import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.js';
-import { as, NULL, of } from '../../../../transport/amqp10/types/value.js';
-import { isTransient } from '../../errors.js';
-import type { TranslatedChannel } from '../../translated/channel.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import { ReplyError } from '../../wire/reply.js';
-import { amqpErrorOf, endLink } from '../errors.js';
-import { annotatedOutcomesApplied } from '../links/annotated-outcomes.js';
-import { recheckLinks } from '../links/rechecks.js';
-import { deleteBinding, getBindings, postBinding } from './bindings.js';
-import { deleteExchange, putExchange } from './exchanges.js';
-import { deleteQueue, getQueue, purgeQueue, putQueue } from './queues.js';
-import { NO_CONTENT, StatusError, type Answer, type Request } from './request.js';
-import type { NODE_RIGHTS } from '../rights.js';
+import type { Link } from '../../../../transport/amqp10/dialect.ts';
+import type { NodeReply, NodeRequest, RequestNodes } from '../../../../transport/amqp10/request-nodes.ts';
+import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.ts';
+import { as, NULL, of } from '../../../../transport/amqp10/types/value.ts';
+import { isTransient } from '../../errors.ts';
+import type { TranslatedChannel } from '../../translated/channel.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import { amqpErrorOf, endLink } from '../errors.ts';
+import { annotatedOutcomesApplied } from '../links/annotated-outcomes.ts';
+import { recheckLinks } from '../links/rechecks.ts';
+import { deleteBinding, getBindings, postBinding } from './bindings.ts';
+import { deleteExchange, putExchange } from './exchanges.ts';
+import { deleteQueue, getQueue, purgeQueue, putQueue } from './queues.ts';
+import { NO_CONTENT, StatusError, type Answer, type Request } from './request.ts';
+import type { NODE_RIGHTS } from '../rights.ts';
 
 export const MANAGEMENT_ADDRESS = '/management';
 

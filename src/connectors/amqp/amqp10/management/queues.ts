@@ -1,16 +1,16 @@
-import { as, of, type Value } from '../../../../transport/amqp10/types/value.js';
-import { readyCount } from '../../channel/checks.js';
-import { isReplyName } from '../../topology/direct-replies.js';
-import { recount } from '../../channel/remote-queue.js';
-import { type Queue, consumerCount } from '../../model/types.js';
-import { EMPTY_TABLE } from '../../wire/field-table.js';
-import type { Method } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import { NODE } from '../descriptor.js';
-import { fieldsOf } from '../messages/field-values.js';
-import type { Answer, Request } from './request.js';
-import { argumentsIn, bodyFields, nameIn, refuseReserved, StatusError } from './request.js';
-import { NODE_RIGHTS } from '../rights.js';
+import { as, of, type Value } from '../../../../transport/amqp10/types/value.ts';
+import { readyCount } from '../../channel/checks.ts';
+import { isReplyName } from '../../topology/direct-replies.ts';
+import { recount } from '../../channel/remote-queue.ts';
+import { type Queue, consumerCount } from '../../model/types.ts';
+import { EMPTY_TABLE } from '../../wire/field-table.ts';
+import type { Method } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import { NODE } from '../descriptor.ts';
+import { fieldsOf } from '../messages/field-values.ts';
+import type { Answer, Request } from './request.ts';
+import { argumentsIn, bodyFields, nameIn, refuseReserved, StatusError } from './request.ts';
+import { NODE_RIGHTS } from '../rights.ts';
 
 type Shown = Pick<Queue, 'name' | 'durable' | 'autoDelete' | 'exclusiveTo' | 'arguments' | 'consumers'> & {
   readonly type: string;

@@ -1,9 +1,9 @@
-import { as, NULL, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { TranslatedChannel } from '../../translated/channel.js';
-import type { TranslatedConnection } from '../../translated/connection.js';
-import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
-import { unquoted } from '../addresses.js';
-import { shortText, tableOf } from '../messages/field-values.js';
+import { as, NULL, type Fields, type Value } from '../../../../transport/amqp10/types/value.ts';
+import type { TranslatedChannel } from '../../translated/channel.ts';
+import type { TranslatedConnection } from '../../translated/connection.ts';
+import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.ts';
+import { unquoted } from '../addresses.ts';
+import { shortText, tableOf } from '../messages/field-values.ts';
 
 /** A request of HTTP over AMQP. */
 export interface Request {

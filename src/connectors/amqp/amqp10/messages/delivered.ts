@@ -1,24 +1,24 @@
 /** Converts a delivery of AMQP 0-9-1 to a message of AMQP 1.0, by RabbitMQ's rules. */
-import { bufferOf } from '../../../../base/bytes.js';
-import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.js';
-import type { Header, Properties as PropertiesSection } from '../../../../transport/amqp10/message/read.js';
-import { readFields } from '../../../../transport/amqp10/message/read.js';
-import { splitMessage } from '../../../../transport/amqp10/message/sections.js';
-import { of, type Value } from '../../../../transport/amqp10/types/value.js';
-import type { DeliveredContent } from '../../topology/direct-replies.js';
-import { countOf, deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.js';
-import { readable } from '../../mapping/edited-properties.js';
-import { decodeRoute } from '../../mapping/message-origin.js';
-import { ENCODED_BODY, valueSectionOf } from '../../mapping/value-bodies.js';
-import type { QueueType } from '../../model/types.js';
-import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
-import type { Properties } from '../../wire/properties.js';
-import { scanProperties } from '../../wire/property-scan.js';
-import { queueAddress } from '../addresses.js';
-import { millisecondsOf, valueOf } from './field-values.js';
-import { UNFAILED_RETURNS, unfailedReturns } from './modified.js';
-import { UUID_PREFIX } from './published.js';
-import { join } from './stored-sections.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.ts';
+import type { Header, Properties as PropertiesSection } from '../../../../transport/amqp10/message/read.ts';
+import { readFields } from '../../../../transport/amqp10/message/read.ts';
+import { splitMessage } from '../../../../transport/amqp10/message/sections.ts';
+import { of, type Value } from '../../../../transport/amqp10/types/value.ts';
+import type { DeliveredContent } from '../../topology/direct-replies.ts';
+import { countOf, deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.ts';
+import { readable } from '../../mapping/edited-properties.ts';
+import { decodeRoute } from '../../mapping/message-origin.ts';
+import { ENCODED_BODY, valueSectionOf } from '../../mapping/value-bodies.ts';
+import type { QueueType } from '../../model/types.ts';
+import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.ts';
+import type { Properties } from '../../wire/properties.ts';
+import { scanProperties } from '../../wire/property-scan.ts';
+import { queueAddress } from '../addresses.ts';
+import { millisecondsOf, valueOf } from './field-values.ts';
+import { UNFAILED_RETURNS, unfailedReturns } from './modified.ts';
+import { UUID_PREFIX } from './published.ts';
+import { join } from './stored-sections.ts';
 
 /** The headers that the broker adds on a message's way. */
 const BROKER_HEADER =

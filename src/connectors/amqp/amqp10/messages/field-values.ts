@@ -1,6 +1,6 @@
 /** Converts between the values of AMQP 1.0 and the fields of AMQP 0-9-1, as RabbitMQ does. */
 import { isUtf8 } from 'node:buffer';
-import { formatDecimal } from '../../../../transport/amqp10/types/decimal.js';
+import { formatDecimal } from '../../../../transport/amqp10/types/decimal.ts';
 import {
   as,
   NULL,
@@ -8,8 +8,8 @@ import {
   uuidBytes,
   type Fields,
   type Value,
-} from '../../../../transport/amqp10/types/value.js';
-import { stringField, TABLE_DEPTH_MAX, type FieldTable, type FieldValue } from '../../wire/field-table.js';
+} from '../../../../transport/amqp10/types/value.ts';
+import { stringField, TABLE_DEPTH_MAX, type FieldTable, type FieldValue } from '../../wire/field-table.ts';
 
 const NUMBER_TAGS = {
   byte: 'b',

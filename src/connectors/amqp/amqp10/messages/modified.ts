@@ -1,18 +1,18 @@
 /** Adds the annotations of a `modified` outcome to a stored message. */
-import type { BrowsedMessage, Replacement } from '../../../../core/browse-types.js';
-import type { LeaseToken } from '../../../../core/queue-types.js';
-import { encodeMessage } from '../../../../transport/amqp10/message/build.js';
-import { readFields } from '../../../../transport/amqp10/message/read.js';
-import { as, of, type Fields } from '../../../../transport/amqp10/types/value.js';
-import { keptFields } from '../../../kit/resources/message-format.js';
-import { readable } from '../../mapping/edited-properties.js';
-import { fittingHeaders, foreignParts } from '../../mapping/foreign-message.js';
-import { foreignFields } from '../../mapping/message-format.js';
-import { encodeOrigin, partsOf, withSections } from '../../mapping/message-origin.js';
-import { encodeProperties } from '../../wire/properties.js';
-import { tableOf } from './field-values.js';
-import { isHeaderAnnotation } from './published.js';
-import { annotationsIn, withAnnotations } from './stored-sections.js';
+import type { BrowsedMessage, Replacement } from '../../../../core/browse-types.ts';
+import type { LeaseToken } from '../../../../core/queue-types.ts';
+import { encodeMessage } from '../../../../transport/amqp10/message/build.ts';
+import { readFields } from '../../../../transport/amqp10/message/read.ts';
+import { as, of, type Fields } from '../../../../transport/amqp10/types/value.ts';
+import { keptFields } from '../../../kit/resources/message-format.ts';
+import { readable } from '../../mapping/edited-properties.ts';
+import { fittingHeaders, foreignParts } from '../../mapping/foreign-message.ts';
+import { foreignFields } from '../../mapping/message-format.ts';
+import { encodeOrigin, partsOf, withSections } from '../../mapping/message-origin.ts';
+import { encodeProperties } from '../../wire/properties.ts';
+import { tableOf } from './field-values.ts';
+import { isHeaderAnnotation } from './published.ts';
+import { annotationsIn, withAnnotations } from './stored-sections.ts';
 
 /**
  * The broker counts every return that changes a message, while `delivery-count` counts only failed deliveries. This stored annotation

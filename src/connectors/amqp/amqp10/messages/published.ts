@@ -5,18 +5,18 @@ import {
   readHeader,
   readProperties,
   type Properties,
-} from '../../../../transport/amqp10/message/read.js';
-import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.js';
-import { AmqpError, CONDITIONS, decodeError } from '../../../../transport/amqp10/types/errors.js';
-import { as, NO_FIELDS, type Fields, type Value } from '../../../../transport/amqp10/types/value.js';
-import { fittingHeaders } from '../../mapping/foreign-message.js';
-import type { PropertyList } from '../../mapping/publish-properties.js';
-import { ENCODED_BODY } from '../../mapping/value-bodies.js';
-import { stringField, type FieldTable, type FieldValue } from '../../wire/field-table.js';
-import { encodeProperties } from '../../wire/properties.js';
-import { unquoted } from '../addresses.js';
-import { fieldOf, secondsOf, shortText, tableOf } from './field-values.js';
-import { separate } from './stored-sections.js';
+} from '../../../../transport/amqp10/message/read.ts';
+import { splitMessage, type Sections } from '../../../../transport/amqp10/message/sections.ts';
+import { AmqpError, CONDITIONS, decodeError } from '../../../../transport/amqp10/types/errors.ts';
+import { as, NO_FIELDS, type Fields, type Value } from '../../../../transport/amqp10/types/value.ts';
+import { fittingHeaders } from '../../mapping/foreign-message.ts';
+import type { PropertyList } from '../../mapping/publish-properties.ts';
+import { ENCODED_BODY } from '../../mapping/value-bodies.ts';
+import { stringField, type FieldTable, type FieldValue } from '../../wire/field-table.ts';
+import { encodeProperties } from '../../wire/properties.ts';
+import { unquoted } from '../addresses.ts';
+import { fieldOf, secondsOf, shortText, tableOf } from './field-values.ts';
+import { separate } from './stored-sections.ts';
 
 export const UUID_PREFIX = 'urn:uuid:';
 

@@ -8,9 +8,9 @@
  *
  * A piece is the content of a data section, that of a string or binary value, or the whole of any other body.
  */
-import { readDescriptor, type Sections } from '../../../../transport/amqp10/message/sections.js';
-import { Decoder } from '../../../../transport/amqp10/types/decoder.js';
-import { ENCODED_BODY, plainValueOf } from '../../mapping/value-bodies.js';
+import { readDescriptor, type Sections } from '../../../../transport/amqp10/message/sections.ts';
+import { Decoder } from '../../../../transport/amqp10/types/decoder.ts';
+import { ENCODED_BODY, plainValueOf } from '../../mapping/value-bodies.ts';
 
 const HEAD_BYTES = 8;
 const PIECE_BYTES = 8;

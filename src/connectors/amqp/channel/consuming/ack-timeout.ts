@@ -1,8 +1,8 @@
-import { integerOf } from '../../mapping/queue-arguments.js';
-import type { Queue } from '../../model/types.js';
-import { rulesOf } from '../../rabbitmq-versions.js';
-import type { FieldTable } from '../../wire/field-table.js';
-import type { ChannelHost } from '../host.js';
+import { integerOf } from '../../mapping/queue-arguments.ts';
+import type { Queue } from '../../model/types.ts';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import type { FieldTable } from '../../wire/field-table.ts';
+import type { ChannelHost } from '../host.ts';
 
 const ARGUMENT = 'x-consumer-timeout';
 

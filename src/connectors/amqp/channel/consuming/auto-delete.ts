@@ -1,7 +1,7 @@
-import { type Queue, consumerCount } from '../../model/types.js';
-import type { ChannelHost } from '../host.js';
-import { recount } from '../remote-queue.js';
-import { inParts } from '../../topology/transient.js';
+import { type Queue, consumerCount } from '../../model/types.ts';
+import type { ChannelHost } from '../host.ts';
+import { recount } from '../remote-queue.ts';
+import { inParts } from '../../topology/transient.ts';
 
 /**
  * Deletes the auto-delete queues among `left` that have lost their last consumer, and the exclusive queues of `endedConnection`. Call it in the

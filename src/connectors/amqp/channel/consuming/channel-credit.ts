@@ -1,11 +1,11 @@
-import { within } from '../../../../base/within.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { replyErrorOf } from '../../errors.js';
-import type { Queue } from '../../model/types.js';
-import type { ReplyError } from '../../wire/reply.js';
-import type { ChannelHost } from '../host.js';
-import { isRemote, recount } from '../remote-queue.js';
-import type { Consumer, ConsumerChannel } from './consumer.js';
+import { within } from '../../../../base/within.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { replyErrorOf } from '../../errors.ts';
+import type { Queue } from '../../model/types.ts';
+import type { ReplyError } from '../../wire/reply.ts';
+import type { ChannelHost } from '../host.ts';
+import { isRemote, recount } from '../remote-queue.ts';
+import type { Consumer, ConsumerChannel } from './consumer.ts';
 
 /** How long a channel's consumers wait for one whose queue's leader does not answer. */
 const HEAD_START_MS_MAX = 100;

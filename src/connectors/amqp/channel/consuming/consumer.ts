@@ -1,9 +1,9 @@
-import type { BrokerError } from '../../../../core/errors.js';
-import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.js';
-import type { FieldTable } from '../../wire/field-table.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { Queue } from '../../model/types.js';
-import type { ReadGrant } from '../../../../core/access/grants.js';
+import type { BrokerError } from '../../../../core/errors.ts';
+import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.ts';
+import type { FieldTable } from '../../wire/field-table.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { Queue } from '../../model/types.ts';
+import type { ReadGrant } from '../../../../core/access/grants.ts';
 
 /** The channel of a consumer, which decides how much credit the consumer gets. */
 export interface ConsumerChannel {

@@ -1,8 +1,8 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { REPLY_QUEUE } from '../../topology/direct-replies.js';
-import { noQueue } from '../checks.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { REPLY_QUEUE } from '../../topology/direct-replies.ts';
+import { noQueue } from '../checks.ts';
 
 /**
  * basic.consume for direct reply-to. A channel can have one such consumer, and it must be no-ack.

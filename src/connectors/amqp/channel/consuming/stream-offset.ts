@@ -1,8 +1,8 @@
-import type { BrokerView } from '../../../../core/broker-api.js';
-import { ageMs, integerOf } from '../../mapping/queue-arguments.js';
-import type { Queue } from '../../model/types.js';
-import { type FieldTable, type FieldValue, decodeString } from '../../wire/field-table.js';
-import { ReplyError } from '../../wire/reply.js';
+import type { BrokerView } from '../../../../core/broker-api.ts';
+import { ageMs, integerOf } from '../../mapping/queue-arguments.ts';
+import type { Queue } from '../../model/types.ts';
+import { type FieldTable, type FieldValue, decodeString } from '../../wire/field-table.ts';
+import { ReplyError } from '../../wire/reply.ts';
 
 /**
  * The sequence at which a stream consumer starts, from its `x-stream-offset`: `first`, `last`,

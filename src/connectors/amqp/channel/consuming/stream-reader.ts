@@ -1,13 +1,13 @@
-import { Slice, type Steps } from '../../../../base/slices.js';
-import type { Timer } from '../../../../base/clock.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { LogEvent, LogSubscription } from '../../../../core/log-types.js';
-import type { Consumer, Delivery } from '../../../../core/queue-types.js';
-import type { ChannelHost } from '../host.js';
-import type { ConsumerConnection } from '../../../../core/ports/observer.js';
-import type { ReadGrant } from '../../../../core/access/grants.js';
-import { subscribeToWholeLog } from '../../../kit/whole-logs.js';
+import { Slice, type Steps } from '../../../../base/slices.ts';
+import type { Timer } from '../../../../base/clock.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { LogEvent, LogSubscription } from '../../../../core/log-types.ts';
+import type { Consumer, Delivery } from '../../../../core/queue-types.ts';
+import type { ChannelHost } from '../host.ts';
+import type { ConsumerConnection } from '../../../../core/ports/observer.ts';
+import type { ReadGrant } from '../../../../core/access/grants.ts';
+import { subscribeToWholeLog } from '../../../kit/whole-logs.ts';
 
 type Host = Pick<ChannelHost, 'placement' | 'clock'>;
 

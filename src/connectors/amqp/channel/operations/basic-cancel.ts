@@ -1,7 +1,7 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { deleteUnused } from '../consuming/auto-delete.js';
-import { awaitCleanUp } from '../remote-queue.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { deleteUnused } from '../consuming/auto-delete.ts';
+import { awaitCleanUp } from '../remote-queue.ts';
 
 /**
  * basic.cancel ends a consumer and accepts an unknown tag. An auto-delete queue is deleted with its

@@ -1,17 +1,17 @@
-import { deliveryParts, isRedelivery } from '../../mapping/delivery-parts.js';
-import { withEncodedValue } from '../../mapping/value-bodies.js';
-import type { Queue } from '../../model/types.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { ackTimeoutOf } from '../consuming/ack-timeout.js';
-import { queueName, usableQueue } from '../checks.js';
-import { recount } from '../remote-queue.js';
-import { takingFrom } from '../../../../transport/net/consumer-connection.js';
-import { grantRead } from '../../access/grants.js';
-import type { ReceiveRequest } from '../../../../core/queue-types.js';
-import { countsOf } from '../../model/message-counts.js';
-import { requeue } from '../../../../core/lease-ends.js';
+import { deliveryParts, isRedelivery } from '../../mapping/delivery-parts.ts';
+import { withEncodedValue } from '../../mapping/value-bodies.ts';
+import type { Queue } from '../../model/types.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { ackTimeoutOf } from '../consuming/ack-timeout.ts';
+import { queueName, usableQueue } from '../checks.ts';
+import { recount } from '../remote-queue.ts';
+import { takingFrom } from '../../../../transport/net/consumer-connection.ts';
+import { grantRead } from '../../access/grants.ts';
+import type { ReceiveRequest } from '../../../../core/queue-types.ts';
+import { countsOf } from '../../model/message-counts.ts';
+import { requeue } from '../../../../core/lease-ends.ts';
 
 /**
  * basic.get returns at most one message. Neither the prefetch nor an exclusive consumer restricts

@@ -1,5 +1,5 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
 
 /** Requeued messages go back to their old place; others are dead-lettered or dropped. */
 export function basicNack(channel: AmqpChannel, args: MethodArgs<'basic.nack'>): void {

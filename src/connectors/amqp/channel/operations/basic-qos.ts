@@ -1,7 +1,7 @@
-import { rulesOf } from '../../rabbitmq-versions.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
 
 /** basic.qos: `global` sets the prefetch all consumers of the channel share; else that of consumers started from now on. */
 export function basicQos(channel: AmqpChannel, args: MethodArgs<'basic.qos'>): void {

@@ -1,6 +1,6 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { recoverAll } from '../consuming/recover.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { recoverAll } from '../consuming/recover.ts';
 
 /**
  * basic.recover requeues all unacknowledged deliveries of the channel. Redelivery to the same

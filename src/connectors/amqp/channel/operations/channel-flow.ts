@@ -1,7 +1,7 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { ReplyError } from '../../wire/reply.js';
-import { AMQP_POINTS } from '../../strict-points.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
 
 /** channel.flow: pauses or resumes deliveries to this channel's consumers. */
 export function channelFlow(channel: AmqpChannel, args: MethodArgs<'channel.flow'>): void {

@@ -1,6 +1,6 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
 
 /** confirm.select: publishes on this channel are confirmed from now on, numbered from 1. Repeating it changes nothing. */
 export function confirmSelect(channel: AmqpChannel, args: MethodArgs<'confirm.select'>): void {

@@ -1,8 +1,8 @@
-import type { Binding } from '../../model/types.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { checkBinding, existingExchange, refuseDefaultExchange, noteChange } from '../checks.js';
-import { checkBindingForVersion } from '../version-checks.js';
+import type { Binding } from '../../model/types.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { checkBinding, existingExchange, refuseDefaultExchange, noteChange } from '../checks.ts';
+import { checkBindingForVersion } from '../version-checks.ts';
 
 /** exchange.bind: messages of the source also go through the destination. Idempotent. */
 export async function exchangeBind(channel: AmqpChannel, args: MethodArgs<'exchange.bind'>): Promise<void> {

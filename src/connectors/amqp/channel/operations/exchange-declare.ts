@@ -1,14 +1,14 @@
-import { erlangType } from '../../mapping/publish-properties.js';
-import { Equivalence } from '../../topology/equivalence.js';
-import type { ExchangeDefinition, ExchangeType } from '../../model/types.js';
-import { delayedTypeOf, exchangeTypesOf } from '../../model/types.js';
-import { rulesOf } from '../../rabbitmq-versions.js';
-import { checkHashArguments } from '../../topology/consistent-hash.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { cleanName, existingExchange, refuseDefaultExchange, noteChange } from '../checks.js';
-import { checkPassiveForVersion } from '../version-checks.js';
+import { erlangType } from '../../mapping/publish-properties.ts';
+import { Equivalence } from '../../topology/equivalence.ts';
+import type { ExchangeDefinition, ExchangeType } from '../../model/types.ts';
+import { delayedTypeOf, exchangeTypesOf } from '../../model/types.ts';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import { checkHashArguments } from '../../topology/consistent-hash.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { cleanName, existingExchange, refuseDefaultExchange, noteChange } from '../checks.ts';
+import { checkPassiveForVersion } from '../version-checks.ts';
 
 /**
  * exchange.declare creates an exchange, or checks that the existing one is equivalent. With

@@ -1,7 +1,7 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { refuseDefaultExchange, noteChange } from '../checks.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { refuseDefaultExchange, noteChange } from '../checks.ts';
 
 /** exchange.delete also removes the exchange's bindings. A missing exchange is not an error. */
 export async function exchangeDelete(

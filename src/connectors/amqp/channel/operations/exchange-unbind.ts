@@ -1,6 +1,6 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { refuseDefaultExchange, noteChange } from '../checks.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { refuseDefaultExchange, noteChange } from '../checks.ts';
 
 /** exchange.unbind: removes exactly that binding; a missing one is fine. */
 export async function exchangeUnbind(

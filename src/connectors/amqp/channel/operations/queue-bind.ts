@@ -1,9 +1,9 @@
-import { isDurable } from '../../topology/channel-settings.js';
-import type { Binding } from '../../model/types.js';
-import { rulesOf } from '../../rabbitmq-versions.js';
-import { isReplyName } from '../../topology/direct-replies.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
+import { isDurable } from '../../topology/channel-settings.ts';
+import type { Binding } from '../../model/types.ts';
+import { rulesOf } from '../../rabbitmq-versions.ts';
+import { isReplyName } from '../../topology/direct-replies.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
 import {
   bindingKeyOf,
   checkBinding,
@@ -12,8 +12,8 @@ import {
   refuseDefaultExchange,
   usableQueue,
   noteChange,
-} from '../checks.js';
-import { checkBindingForVersion, replyBindingRefused } from '../version-checks.js';
+} from '../checks.ts';
+import { checkBindingForVersion, replyBindingRefused } from '../version-checks.ts';
 
 /** queue.bind: messages of an exchange with this key (or these headers) reach the queue. Idempotent. */
 export async function queueBind(channel: AmqpChannel, args: MethodArgs<'queue.bind'>): Promise<void> {

@@ -1,28 +1,28 @@
-import type { AmqpConfig } from '../../config.js';
-import { announcedRules } from '../../rabbitmq-versions.js';
-import { Equivalence } from '../../topology/equivalence.js';
-import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.js';
-import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.js';
-import { unusedChannel } from '../../topology/channel-settings.js';
-import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../model/types.js';
-import { type FieldTable, stringField } from '../../wire/field-table.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { isReplyName } from '../../topology/direct-replies.js';
-import { cleanName, locked, queueName, readyCount, usableQueue, noteChange } from '../checks.js';
-import { recount } from '../remote-queue.js';
-import { checkReplyName } from '../consuming/reply-consumer.js';
-import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import type { ChannelHost } from '../host.js';
-import { AMQP_RIGHTS } from '../rights.js';
+import type { AmqpConfig } from '../../config.ts';
+import { announcedRules } from '../../rabbitmq-versions.ts';
+import { Equivalence } from '../../topology/equivalence.ts';
+import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.ts';
+import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.ts';
+import { unusedChannel } from '../../topology/channel-settings.ts';
+import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../model/types.ts';
+import { type FieldTable, stringField } from '../../wire/field-table.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { isReplyName } from '../../topology/direct-replies.ts';
+import { cleanName, locked, queueName, readyCount, usableQueue, noteChange } from '../checks.ts';
+import { recount } from '../remote-queue.ts';
+import { checkReplyName } from '../consuming/reply-consumer.ts';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import type { ChannelHost } from '../host.ts';
+import { AMQP_RIGHTS } from '../rights.ts';
 import {
   checkNewQueueForVersion,
   checkPassiveForVersion,
   checkRedeclarationForVersion,
-} from '../version-checks.js';
-import { ownerForNew } from '../private-queues.js';
+} from '../version-checks.ts';
+import { ownerForNew } from '../private-queues.ts';
 
 type Args = MethodArgs<'queue.declare'>;
 

@@ -1,11 +1,11 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { consumerCount, type Queue } from '../../model/types.js';
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, readyCount, refuseLocked, noteChange } from '../checks.js';
-import { isEmptyFor, isInUse } from '../../../../core/queue-state.js';
-import { AMQP_POINTS } from '../../strict-points.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { consumerCount, type Queue } from '../../model/types.ts';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { queueName, readyCount, refuseLocked, noteChange } from '../checks.ts';
+import { isEmptyFor, isInUse } from '../../../../core/queue-state.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
 
 /** `isOwn` marks a deletion by Polymq's admin API or a shovel, whose conditions follow neither a version of RabbitMQ nor strict mode. */
 export type QueueDeleteArgs = MethodArgs<'queue.delete'> & { readonly isOwn?: true };

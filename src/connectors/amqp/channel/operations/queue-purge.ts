@@ -1,8 +1,8 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { queueName, usableQueue, noteChange } from '../checks.js';
-import { grantRead } from '../../access/grants.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { queueName, usableQueue, noteChange } from '../checks.ts';
+import { grantRead } from '../../access/grants.ts';
 
 /** queue.purge removes the ready messages, and those that wait for a delayed retry. Unacknowledged messages stay. */
 export async function queuePurge(channel: AmqpChannel, args: MethodArgs<'queue.purge'>): Promise<void> {

@@ -1,7 +1,7 @@
-import type { MethodArgs } from '../../wire/methods.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { bindingKeyOf, queueName, refuseDefaultExchange, usableQueue, noteChange } from '../checks.js';
-import { checkUnbindingForVersion } from '../version-checks.js';
+import type { MethodArgs } from '../../wire/methods.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { bindingKeyOf, queueName, refuseDefaultExchange, usableQueue, noteChange } from '../checks.ts';
+import { checkUnbindingForVersion } from '../version-checks.ts';
 
 /**
  * queue.unbind removes exactly that binding. A missing binding, queue or exchange is not an error.

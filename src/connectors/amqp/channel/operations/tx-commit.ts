@@ -1,15 +1,15 @@
-import type { OutgoingMessage } from '../../../../core/message.js';
-import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.js';
-import { isAppended } from '../../topology/stream-delays.js';
-import type { Queue } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import type { HeldPublish, HeldSettlement } from '../transaction.js';
-import { isStreamDelivery, isOfDeletedQueue } from '../unacked.js';
-import { transactionOf } from '../checks.js';
-import { commitErrorOf, requireAtomic } from '../partitioned-commit.js';
-import { deferred } from '../../../../base/deferred.js';
+import type { OutgoingMessage } from '../../../../core/message.ts';
+import { dropCopy, QUEUE_DELETED } from '../../tracing/dropped-copies.ts';
+import { isAppended } from '../../topology/stream-delays.ts';
+import type { Queue } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import type { HeldPublish, HeldSettlement } from '../transaction.ts';
+import { isStreamDelivery, isOfDeletedQueue } from '../unacked.ts';
+import { transactionOf } from '../checks.ts';
+import { commitErrorOf, requireAtomic } from '../partitioned-commit.ts';
+import { deferred } from '../../../../base/deferred.ts';
 
 const COPY_REFUSED =
   'the transaction was rolled back, because an earlier publish outside it was refused, and may have been the copy of a message that it acknowledges';

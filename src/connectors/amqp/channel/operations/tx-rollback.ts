@@ -1,5 +1,5 @@
-import type { AmqpChannel } from '../amqp-channel.js';
-import { transactionOf } from '../checks.js';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { transactionOf } from '../checks.ts';
 
 /**
  * tx.rollback discards the publishes since the last commit, and makes its settled deliveries

@@ -1,6 +1,6 @@
-import { ReplyError } from '../../wire/reply.js';
-import type { AmqpChannel } from '../amqp-channel.js';
-import { Transaction } from '../transaction.js';
+import { ReplyError } from '../../wire/reply.ts';
+import type { AmqpChannel } from '../amqp-channel.ts';
+import { Transaction } from '../transaction.ts';
 
 /** tx.select: publishes and acknowledgements of this channel wait for tx.commit from now on. Repeating it changes nothing. */
 export function txSelect(channel: AmqpChannel): void {

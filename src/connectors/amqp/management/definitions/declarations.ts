@@ -1,7 +1,7 @@
-import type { Table } from '../../../../input/schemas/read.js';
-import type { Binding } from '../../model/types.js';
-import type { InProcessClient } from '../in-process-client.js';
-import { fieldTable, flagOr, read, textOr } from '../json-input.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { Binding } from '../../model/types.ts';
+import type { InProcessClient } from '../in-process-client.ts';
+import { fieldTable, flagOr, read, textOr } from '../json-input.ts';
 
 /* Declares what a request, or an entry of a definitions file, describes. */
 

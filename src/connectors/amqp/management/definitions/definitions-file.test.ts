@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startServer, urlOf } from '../../../../../test/support/broker/server.js';
-import { readDefinitions } from './definitions-file.js';
+import { startServer, urlOf } from '../../../../../test/support/broker/server.ts';
+import { readDefinitions } from './definitions-file.ts';
 
 const read = (text: string) => readDefinitions(Buffer.from(text));
 

@@ -1,13 +1,13 @@
-import { jsonLimitProblem, type JsonLimits } from '../../../../base/json-limits.js';
-import { isObject } from '../../../../base/json.js';
-import { conform } from '../../../../input/files/conform.js';
-import { decodeText } from '../../../../input/files/encoding.js';
-import { PLAIN_NAME, type Form, type MapForm } from '../../../../input/files/form.js';
-import { parseJson } from '../../../../input/files/json.js';
-import { otherFormatOf } from '../../../../input/files/other-formats.js';
-import { ContentError, textOfPath, type Problem } from '../../../../input/files/problem.js';
-import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, EXCHANGE_TYPE, QUEUE_ARGUMENTS } from '../../schema.js';
-import { badRequest, type HttpError } from '../http-error.js';
+import { jsonLimitProblem, type JsonLimits } from '../../../../base/json-limits.ts';
+import { isObject } from '../../../../base/json.ts';
+import { conform } from '../../../../input/files/conform.ts';
+import { decodeText } from '../../../../input/files/encoding.ts';
+import { PLAIN_NAME, type Form, type MapForm } from '../../../../input/files/form.ts';
+import { parseJson } from '../../../../input/files/json.ts';
+import { otherFormatOf } from '../../../../input/files/other-formats.ts';
+import { ContentError, textOfPath, type Problem } from '../../../../input/files/problem.ts';
+import { BINDING_ARGUMENTS, EXCHANGE_ARGUMENTS, EXCHANGE_TYPE, QUEUE_ARGUMENTS } from '../../schema.ts';
+import { badRequest, type HttpError } from '../http-error.ts';
 
 /** Problems that one answer or one log line lists. */
 const PROBLEMS_MAX = 10;

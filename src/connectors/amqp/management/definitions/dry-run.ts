@@ -1,14 +1,14 @@
-import { silentLog } from '../../../../base/log.js';
-import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.js';
-import type { Change, RegistryView } from '../../../../core/registry/types.js';
-import { Limits } from '../../access/limits.js';
-import { LocalAccess } from '../../access/local-access.js';
-import { QueueChannelMapping } from '../../mapping/queue-channel.js';
-import { Topology } from '../../topology/topology.js';
-import { Api } from '../api.js';
-import { createGrants, ownBrokerOf } from '../../../../core/access/own-authority.js';
-import type { OwnBroker } from '../../../../core/own-broker.js';
-import { localLifetimes } from '../../topology/queue-lifetimes.js';
+import { silentLog } from '../../../../base/log.ts';
+import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.ts';
+import type { Change, RegistryView } from '../../../../core/registry/types.ts';
+import { Limits } from '../../access/limits.ts';
+import { LocalAccess } from '../../access/local-access.ts';
+import { QueueChannelMapping } from '../../mapping/queue-channel.ts';
+import { Topology } from '../../topology/topology.ts';
+import { Api } from '../api.ts';
+import { createGrants, ownBrokerOf } from '../../../../core/access/own-authority.ts';
+import type { OwnBroker } from '../../../../core/own-broker.ts';
+import { localLifetimes } from '../../topology/queue-lifetimes.ts';
 
 type Watcher = Parameters<RegistryView['watch']>[1];
 

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import type { Table } from '../../../../input/schemas/read.js';
-import { object, read, text } from '../json-input.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { object, read, text } from '../json-input.ts';
 
 /** An entry of a definitions file, or a part of one, that was not imported. */
 export interface Skipped {

@@ -1,14 +1,14 @@
-import { isObject } from '../../../../base/json.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import { clientFor } from '../../access/access-policy.js';
-import type { UserRecord } from '../../access/local-access.js';
-import type { Api } from '../api.js';
-import { read, tagList, text } from '../json-input.js';
-import { SALT_BYTES, isDormant, storeCaller, type Caller } from '../known-users.js';
-import { limitValues } from '../routes/limits.js';
-import { TOPIC_PATTERNS, userOf } from '../routes/users.js';
-import { PATTERNS } from '../routes/vhosts.js';
-import { entriesOf, readText, type ImportStep, type Skipped } from './entries.js';
+import { isObject } from '../../../../base/json.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { clientFor } from '../../access/access-policy.ts';
+import type { UserRecord } from '../../access/local-access.ts';
+import type { Api } from '../api.ts';
+import { read, tagList, text } from '../json-input.ts';
+import { SALT_BYTES, isDormant, storeCaller, type Caller } from '../known-users.ts';
+import { limitValues } from '../routes/limits.ts';
+import { TOPIC_PATTERNS, userOf } from '../routes/users.ts';
+import { PATTERNS } from '../routes/vhosts.ts';
+import { entriesOf, readText, type ImportStep, type Skipped } from './entries.ts';
 
 type Skip = (kind: Skipped['kind'], item: Table, name: string, reason: string) => void;
 

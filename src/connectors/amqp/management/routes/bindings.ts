@@ -1,13 +1,13 @@
-import type { Binding, Destination } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import { EMPTY_TABLE } from '../../wire/field-table.js';
-import type { Api } from '../api.js';
-import { declareBinding } from '../definitions/declarations.js';
-import { notFound } from '../http-error.js';
-import { listedBindings } from '../views/lists.js';
-import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
-import { defaultBinding, propertiesKey } from '../views/views.js';
-import { AMQP_METHOD, VISIBLE } from './rights.js';
+import type { Binding, Destination } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import { EMPTY_TABLE } from '../../wire/field-table.ts';
+import type { Api } from '../api.ts';
+import { declareBinding } from '../definitions/declarations.ts';
+import { notFound } from '../http-error.ts';
+import { listedBindings } from '../views/lists.ts';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.ts';
+import { defaultBinding, propertiesKey } from '../views/views.ts';
+import { AMQP_METHOD, VISIBLE } from './rights.ts';
 
 interface Endpoints {
   readonly vhost: Vhost;

@@ -1,10 +1,10 @@
-import type { Api } from '../api.js';
-import { notFound } from '../http-error.js';
-import { consumerViews } from '../views/clients.js';
-import type { ListedClient, Wants } from '../../model/clients.js';
-import { listed, paged } from '../views/lists.js';
-import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
-import { CLOSE_CONNECTION, VISIBLE } from './rights.js';
+import type { Api } from '../api.ts';
+import { notFound } from '../http-error.ts';
+import { consumerViews } from '../views/clients.ts';
+import type { ListedClient, Wants } from '../../model/clients.ts';
+import { listed, paged } from '../views/lists.ts';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.ts';
+import { CLOSE_CONNECTION, VISIBLE } from './rights.ts';
 
 type View = NonNullable<Wants['view']>;
 type Select = (call: ApiCall, view: View) => Promise<readonly ListedClient[]>;

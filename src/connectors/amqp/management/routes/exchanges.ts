@@ -1,20 +1,20 @@
 import * as v from 'valibot';
-import type { Binding, Exchange } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Api } from '../api.js';
-import { declareExchange } from '../definitions/declarations.js';
-import { badRequest, notFound } from '../http-error.js';
-import { object, read, shortText, text, textOr } from '../json-input.js';
-import { listedBindings, pagedResources } from '../views/lists.js';
-import { propertiesOf } from '../views/message-properties.js';
-import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
-import { sortedByName, sortedExchanges } from '../views/sorted-resources.js';
-import { defaultBinding, type Views } from '../views/views.js';
-import type { Json } from '../../model/clients.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { reportRefusedPublish } from '../../tracing/refused-publishes.js';
-import { encodeProperties } from '../../wire/properties.js';
-import { AMQP_METHOD, VISIBLE } from './rights.js';
+import type { Binding, Exchange } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Api } from '../api.ts';
+import { declareExchange } from '../definitions/declarations.ts';
+import { badRequest, notFound } from '../http-error.ts';
+import { object, read, shortText, text, textOr } from '../json-input.ts';
+import { listedBindings, pagedResources } from '../views/lists.ts';
+import { propertiesOf } from '../views/message-properties.ts';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.ts';
+import { sortedByName, sortedExchanges } from '../views/sorted-resources.ts';
+import { defaultBinding, type Views } from '../views/views.ts';
+import type { Json } from '../../model/clients.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { reportRefusedPublish } from '../../tracing/refused-publishes.ts';
+import { encodeProperties } from '../../wire/properties.ts';
+import { AMQP_METHOD, VISIBLE } from './rights.ts';
 
 interface ExchangeRow {
   readonly name: string;

@@ -1,11 +1,11 @@
-import type { Identity, Json } from '../../model/clients.js';
-import type { Queue } from '../../model/types.js';
-import { announcedRules } from '../../rabbitmq-versions.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import type { Api } from '../api.js';
-import { badRequest } from '../http-error.js';
-import { ABOUT_BROKER, VISIBLE } from './rights.js';
-import { adminRoute, route, type Route } from './route.js';
+import type { Identity, Json } from '../../model/clients.ts';
+import type { Queue } from '../../model/types.ts';
+import { announcedRules } from '../../rabbitmq-versions.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import type { Api } from '../api.ts';
+import { badRequest } from '../http-error.ts';
+import { ABOUT_BROKER, VISIBLE } from './rights.ts';
+import { adminRoute, route, type Route } from './route.ts';
 
 /** RabbitMQ's flags for the features that exist here. NServiceBus does not start without `stream_queue`. */
 const FEATURE_FLAGS = Object.entries({

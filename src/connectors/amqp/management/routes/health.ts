@@ -1,11 +1,11 @@
 import { X509Certificate } from 'node:crypto';
-import { realTime } from '../../../../base/clock.js';
-import type { Api } from '../api.js';
-import { badRequest, notFound } from '../http-error.js';
-import { route, type ApiAnswer, type ApiCall, type Route } from './route.js';
-import { NODE } from '../views/views.js';
-import type { Json } from '../../model/clients.js';
-import { ABOUT_BROKER } from './rights.js';
+import { realTime } from '../../../../base/clock.ts';
+import type { Api } from '../api.ts';
+import { badRequest, notFound } from '../http-error.ts';
+import { route, type ApiAnswer, type ApiCall, type Route } from './route.ts';
+import { NODE } from '../views/views.ts';
+import type { Json } from '../../model/clients.ts';
+import { ABOUT_BROKER } from './rights.ts';
 
 const DAY_MS = 86_400_000;
 const DAYS_OF_UNIT: ReadonlyMap<string, number> = new Map([

@@ -1,17 +1,17 @@
-import type { Api } from '../api.js';
-import { bindingRoutes } from './bindings.js';
-import { connectionRoutes } from './connections.js';
-import { definitionRoutes } from '../definitions/definitions.js';
-import { exchangeRoutes } from './exchanges.js';
-import { limitRoutes } from './limits.js';
-import { overviewRoutes } from './overview.js';
-import { parameterRoutes } from './parameters.js';
-import { policyRoutes } from './policies.js';
-import { queueRoutes } from './queues.js';
-import type { Route } from './route.js';
-import { shovelRoutes } from './shovels.js';
-import { topicPermissionRoutes, userRoutes } from './users.js';
-import { permissionRoutes, vhostRoutes } from './vhosts.js';
+import type { Api } from '../api.ts';
+import { bindingRoutes } from './bindings.ts';
+import { connectionRoutes } from './connections.ts';
+import { definitionRoutes } from '../definitions/definitions.ts';
+import { exchangeRoutes } from './exchanges.ts';
+import { limitRoutes } from './limits.ts';
+import { overviewRoutes } from './overview.ts';
+import { parameterRoutes } from './parameters.ts';
+import { policyRoutes } from './policies.ts';
+import { queueRoutes } from './queues.ts';
+import type { Route } from './route.ts';
+import { shovelRoutes } from './shovels.ts';
+import { topicPermissionRoutes, userRoutes } from './users.ts';
+import { permissionRoutes, vhostRoutes } from './vhosts.ts';
 
 /** Every route of the management API. */
 export function allRoutes(api: Api): readonly Route[] {

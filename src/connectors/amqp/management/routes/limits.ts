@@ -1,10 +1,10 @@
-import { type LimitKind, type LimitsRecord, LIMIT_NAMES } from '../../access/limits.js';
-import type { Api } from '../api.js';
-import { badRequest, notFound } from '../http-error.js';
-import { knowsUser } from '../known-users.js';
-import { listed } from '../views/lists.js';
-import { type ApiCall, type Route, adminRoute } from './route.js';
-import type { Json } from '../../model/clients.js';
+import { type LimitKind, type LimitsRecord, LIMIT_NAMES } from '../../access/limits.ts';
+import type { Api } from '../api.ts';
+import { badRequest, notFound } from '../http-error.ts';
+import { knowsUser } from '../known-users.ts';
+import { listed } from '../views/lists.ts';
+import { type ApiCall, type Route, adminRoute } from './route.ts';
+import type { Json } from '../../model/clients.ts';
 
 /** Routes to list, get, set and delete the limits of virtual hosts and users. */
 export function limitRoutes(api: Api): readonly Route[] {

@@ -1,25 +1,25 @@
 import * as v from 'valibot';
-import { isJsonTooDeep } from '../../../../base/json-depth.js';
-import { isObject } from '../../../../base/json.js';
-import { requireRegex } from '../../../../base/regex/bounded-regex.js';
-import { readShape, type Table } from '../../../../input/schemas/read.js';
-import { inSlices } from '../../../../base/slices.js';
-import { requirePermission } from '../../access/permissions.js';
-import { belongsToAnother } from '../../channel/private-queues.js';
-import { AMQP_LIMITS } from '../../config.js';
-import { definitionProblem, erlangTerm, isPluginKey } from '../../mapping/policy-definition.js';
-import { type Policy, type PolicySide, APPLY_TO, PolicySet } from '../../topology/policy-set.js';
-import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.js';
-import { rulesOf, type RabbitMqRules } from '../../rabbitmq-versions.js';
-import type { PolicyDefinition } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Api } from '../api.js';
-import { badRequest, notFound } from '../http-error.js';
-import { listed } from '../views/lists.js';
-import { type ApiAnswer, type ApiCall, type Route, route } from './route.js';
-import type { Json } from '../../model/clients.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import { VISIBLE, CHANGE_POLICY, type RouteRights } from './rights.js';
+import { isJsonTooDeep } from '../../../../base/json-depth.ts';
+import { isObject } from '../../../../base/json.ts';
+import { requireRegex } from '../../../../base/regex/bounded-regex.ts';
+import { readShape, type Table } from '../../../../input/schemas/read.ts';
+import { inSlices } from '../../../../base/slices.ts';
+import { requirePermission } from '../../access/permissions.ts';
+import { belongsToAnother } from '../../channel/private-queues.ts';
+import { AMQP_LIMITS } from '../../config.ts';
+import { definitionProblem, erlangTerm, isPluginKey } from '../../mapping/policy-definition.ts';
+import { type Policy, type PolicySide, APPLY_TO, PolicySet } from '../../topology/policy-set.ts';
+import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.ts';
+import { rulesOf, type RabbitMqRules } from '../../rabbitmq-versions.ts';
+import type { PolicyDefinition } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Api } from '../api.ts';
+import { badRequest, notFound } from '../http-error.ts';
+import { listed } from '../views/lists.ts';
+import { type ApiAnswer, type ApiCall, type Route, route } from './route.ts';
+import type { Json } from '../../model/clients.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import { VISIBLE, CHANGE_POLICY, type RouteRights } from './rights.ts';
 
 /** Routes to list, get, set and delete user policies and operator policies. */
 export function policyRoutes(api: Api): readonly Route[] {

@@ -5,12 +5,12 @@ import {
   nothing,
   through,
   type Declaration,
-} from '../../../kit/access/declarations.js';
-import { grantRead } from '../../access/grants.js';
-import type { ChannelHost } from '../../channel/host.js';
-import { belongsToAnother } from '../../channel/private-queues.js';
-import { locked } from '../../channel/checks.js';
-import { requirePolicyAccess } from '../redirection.js';
+} from '../../../kit/access/declarations.ts';
+import { grantRead } from '../../access/grants.ts';
+import type { ChannelHost } from '../../channel/host.ts';
+import { belongsToAnother } from '../../channel/private-queues.ts';
+import { locked } from '../../channel/checks.ts';
+import { requirePolicyAccess } from '../redirection.ts';
 
 /** An administrator counts as having every tag. */
 export type Tag = 'administrator' | 'monitoring' | 'policymaker';

@@ -1,6 +1,6 @@
-import type { Table } from '../../../../input/schemas/read.js';
-import type { Identity } from '../../model/clients.js';
-import type { RouteRights } from './rights.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { Identity } from '../../model/clients.ts';
+import type { RouteRights } from './rights.ts';
 
 /** One request of the management API. */
 export interface ApiCall {

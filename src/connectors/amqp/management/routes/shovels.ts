@@ -1,17 +1,17 @@
-import { removeShovel, shovelsOf } from '../../shovels/changes.js';
-import { planOf } from '../../shovels/plan.js';
-import { SHOVEL_COMPONENT, SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
-import { namesOf } from '../../shovels/rewrite.js';
-import { shownValue } from '../../shovels/uri.js';
-import { resourceKey } from '../../topology/records.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Api } from '../api.js';
-import { HttpError, notFound } from '../http-error.js';
-import { listed } from '../views/lists.js';
-import { NODE } from '../views/views.js';
-import type { Json } from '../../model/clients.js';
-import { adminRoute, route, type ApiAnswer, type ApiCall, type Route } from './route.js';
-import { ABOUT_BROKER, MONITOR } from './rights.js';
+import { removeShovel, shovelsOf } from '../../shovels/changes.ts';
+import { planOf } from '../../shovels/plan.ts';
+import { SHOVEL_COMPONENT, SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.ts';
+import { namesOf } from '../../shovels/rewrite.ts';
+import { shownValue } from '../../shovels/uri.ts';
+import { resourceKey } from '../../topology/records.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Api } from '../api.ts';
+import { HttpError, notFound } from '../http-error.ts';
+import { listed } from '../views/lists.ts';
+import { NODE } from '../views/views.ts';
+import type { Json } from '../../model/clients.ts';
+import { adminRoute, route, type ApiAnswer, type ApiCall, type Route } from './route.ts';
+import { ABOUT_BROKER, MONITOR } from './rights.ts';
 
 export const NO_FEDERATION =
   'Polymq does not support federation. Use a shovel to move messages between brokers';

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import type { Table } from '../../../../input/schemas/read.js';
-import type { UserRecord } from '../../access/local-access.js';
-import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.js';
-import type { Api } from '../api.js';
-import { badRequest, notFound } from '../http-error.js';
-import { objectOrEmpty, read, tagList, textOr, text } from '../json-input.js';
-import { listed, listedPermissions } from '../views/lists.js';
-import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { UserRecord } from '../../access/local-access.ts';
+import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.ts';
+import type { Api } from '../api.ts';
+import { badRequest, notFound } from '../http-error.ts';
+import { objectOrEmpty, read, tagList, textOr, text } from '../json-input.ts';
+import { listed, listedPermissions } from '../views/lists.ts';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.ts';
 import {
   SALT_BYTES,
   isDormant,
@@ -17,12 +17,12 @@ import {
   requireRevocable,
   userSeenBy,
   usersSeenBy,
-} from '../known-users.js';
-import type { Json } from '../../model/clients.js';
-import { AMQP_POINTS } from '../../strict-points.js';
-import { limitValues } from './limits.js';
-import { ABOUT_BROKER } from './rights.js';
-import type { TopicPermissionRecord } from '../../access/topic-permissions.js';
+} from '../known-users.ts';
+import type { Json } from '../../model/clients.ts';
+import { AMQP_POINTS } from '../../strict-points.ts';
+import { limitValues } from './limits.ts';
+import { ABOUT_BROKER } from './rights.ts';
+import type { TopicPermissionRecord } from '../../access/topic-permissions.ts';
 
 export const TOPIC_PATTERNS = { exchange: text, write: text, read: text };
 

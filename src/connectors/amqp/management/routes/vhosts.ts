@@ -1,27 +1,27 @@
-import { isObject } from '../../../../base/json.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import { QUEUE_TYPES } from '../../mapping/queue-type.js';
-import { removeShovel, shovelsOf } from '../../shovels/changes.js';
-import { resourceKey } from '../../topology/records.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Api } from '../api.js';
-import { Firehose } from '../firehose.js';
-import { badRequest, HttpError, notFound } from '../http-error.js';
-import { flagOr, read, tagList, text, textOr } from '../json-input.js';
+import { isObject } from '../../../../base/json.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { QUEUE_TYPES } from '../../mapping/queue-type.ts';
+import { removeShovel, shovelsOf } from '../../shovels/changes.ts';
+import { resourceKey } from '../../topology/records.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Api } from '../api.ts';
+import { Firehose } from '../firehose.ts';
+import { badRequest, HttpError, notFound } from '../http-error.ts';
+import { flagOr, read, tagList, text, textOr } from '../json-input.ts';
 import {
   keepVhost,
   permissionsSeenBy,
   requireGrantable,
   requireRevocable,
   type VhostMetadata,
-} from '../known-users.js';
-import { listedPermissions, paged } from '../views/lists.js';
-import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.js';
-import { CLIENT_STATS, LENGTHS } from '../views/stats.js';
-import { totalsSeenBy } from '../views/totals.js';
-import { NODE } from '../views/views.js';
-import type { Json } from '../../model/clients.js';
-import { VISIBLE } from './rights.js';
+} from '../known-users.ts';
+import { listedPermissions, paged } from '../views/lists.ts';
+import { type ApiAnswer, type ApiCall, type Route, adminRoute, route } from './route.ts';
+import { CLIENT_STATS, LENGTHS } from '../views/stats.ts';
+import { totalsSeenBy } from '../views/totals.ts';
+import { NODE } from '../views/views.ts';
+import type { Json } from '../../model/clients.ts';
+import { VISIBLE } from './rights.ts';
 
 export const PATTERNS = { configure: text, write: text, read: text };
 

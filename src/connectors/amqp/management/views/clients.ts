@@ -1,8 +1,8 @@
-import type { AmqpChannel } from '../../channel/amqp-channel.js';
-import type { ConnectionInfo } from '../../connection/connection-info.js';
-import { ReplyError } from '../../wire/reply.js';
-import { connectionName, type Views } from './views.js';
-import type { Json, Wants, ListedClient, ConsumerFacts } from '../../model/clients.js';
+import type { AmqpChannel } from '../../channel/amqp-channel.ts';
+import type { ConnectionInfo } from '../../connection/connection-info.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import { connectionName, type Views } from './views.ts';
+import type { Json, Wants, ListedClient, ConsumerFacts } from '../../model/clients.ts';
 
 export function listClient(views: Views, connection: ConnectionInfo, wants: Wants): ListedClient {
   const { session } = connection;

@@ -1,5 +1,5 @@
-import { realTime, type Clock, type Timer } from '../../../../base/clock.js';
-import { inSlices } from '../../../../base/slices.js';
+import { realTime, type Clock, type Timer } from '../../../../base/clock.ts';
+import { inSlices } from '../../../../base/slices.ts';
 
 /** RabbitMQ's default `collect_statistics_interval`. */
 const SAMPLE_MS = 5_000;

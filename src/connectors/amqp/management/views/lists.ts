@@ -1,9 +1,9 @@
-import { sorted as sortedInSteps } from '../../../../base/sort-in-steps.js';
-import type { Steps } from '../../../../base/slices.js';
-import { BoundedRegex, listBudget } from '../../../../base/regex/bounded-regex.js';
-import { StepLimitError } from '../../../../base/step-budget.js';
-import { HttpError, badRequest } from '../http-error.js';
-import type { Json } from '../../model/clients.js';
+import { sorted as sortedInSteps } from '../../../../base/sort-in-steps.ts';
+import type { Steps } from '../../../../base/slices.ts';
+import { BoundedRegex, listBudget } from '../../../../base/regex/bounded-regex.ts';
+import { StepLimitError } from '../../../../base/step-budget.ts';
+import { HttpError, badRequest } from '../http-error.ts';
+import type { Json } from '../../model/clients.ts';
 
 const PAGE_SIZE_DEFAULT = 100;
 const PAGE_SIZE_MAX = 500;

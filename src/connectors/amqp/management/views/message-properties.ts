@@ -1,7 +1,7 @@
 import * as v from 'valibot';
-import type { Table } from '../../../../input/schemas/read.js';
-import type { Properties } from '../../wire/properties.js';
-import { fieldTable, read, shortText, wholeNumber } from '../json-input.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { Properties } from '../../wire/properties.ts';
+import { fieldTable, read, shortText, wholeNumber } from '../json-input.ts';
 
 const textOrNumber = v.pipe(
   v.unknown(),

@@ -1,9 +1,9 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { residentBytes } from '../../../../base/memory/usage.js';
-import { realTime } from '../../../../base/clock.js';
-import type { ServerContext } from '../../../kit/hosting/protocol.js';
-import type { ConnectionContext } from '../../connection/context.js';
+import { residentBytes } from '../../../../base/memory/usage.ts';
+import { realTime } from '../../../../base/clock.ts';
+import type { ServerContext } from '../../../kit/hosting/protocol.ts';
+import type { ConnectionContext } from '../../connection/context.ts';
 
 /** What the stats of the node are read from. */
 export type NodeFacts = Pick<ServerContext, 'memory' | 'ports' | 'storeSpace'>;

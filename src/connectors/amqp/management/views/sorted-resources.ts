@@ -1,5 +1,5 @@
-import type { Exchange, Queue } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
+import type { Exchange, Queue } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
 
 /** Sorts by the UTF-8 bytes of the names, as RabbitMQ does. */
 export function sortedByName<T extends { readonly name: string }>(items: Iterable<T>): readonly T[] {

@@ -1,5 +1,5 @@
-import { badRequest } from '../http-error.js';
-import type { Stats, History, Series } from './history.js';
+import { badRequest } from '../http-error.ts';
+import type { Stats, History, Series } from './history.ts';
 
 /** RabbitMQ's limit for `age / incr`. */
 const STEPS_MAX = 500;

@@ -1,13 +1,13 @@
 /** The numbers that have rates and samples, under RabbitMQ's names. */
-import type { BrokerView } from '../../../../core/broker-api.js';
-import type { AmqpChannel } from '../../channel/amqp-channel.js';
-import type { ConnectionInfo } from '../../connection/connection-info.js';
-import type { ConnectionContext } from '../../connection/context.js';
-import { MessageCounts } from '../../model/message-counts.js';
-import type { Exchange, Queue } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Stats } from './history.js';
-import { runAtOnce } from '../../../../base/slices.js';
+import type { BrokerView } from '../../../../core/broker-api.ts';
+import type { AmqpChannel } from '../../channel/amqp-channel.ts';
+import type { ConnectionInfo } from '../../connection/connection-info.ts';
+import type { ConnectionContext } from '../../connection/context.ts';
+import { MessageCounts } from '../../model/message-counts.ts';
+import type { Exchange, Queue } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Stats } from './history.ts';
+import { runAtOnce } from '../../../../base/slices.ts';
 
 const NO_COUNTS = new MessageCounts();
 

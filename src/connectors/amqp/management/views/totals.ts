@@ -1,8 +1,8 @@
-import type { Identity } from '../../model/clients.js';
-import type { Vhost } from '../../topology/vhost.js';
-import type { Api } from '../api.js';
-import { connectionsByVhost, queueStats, vhostStats } from './stats.js';
-import type { Stats } from './history.js';
+import type { Identity } from '../../model/clients.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import type { Api } from '../api.ts';
+import { connectionsByVhost, queueStats, vhostStats } from './stats.ts';
+import type { Stats } from './history.ts';
 
 /**
  * Returns the function that gives the stats whose sum is a virtual host's total. If the access rules hide some of its queues from the

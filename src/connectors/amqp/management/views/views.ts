@@ -1,14 +1,14 @@
-import { integerOf, isAtLeastOnce } from '../../mapping/queue-arguments.js';
-import type { ConnectionContext } from '../../connection/context.js';
-import type { ConnectionInfo } from '../../connection/connection-info.js';
-import type { AmqpChannel } from '../../channel/amqp-channel.js';
-import type { Consumer } from '../../channel/consuming/consumer.js';
-import { tableToJson } from '../../mapping/json-headers.js';
-import { bindingKey } from '../../topology/records.js';
-import { type Binding, type Exchange, type Queue, consumerCount } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import { EMPTY_TABLE } from '../../wire/field-table.js';
-import type { ConsumerFacts, Json } from '../../model/clients.js';
+import { integerOf, isAtLeastOnce } from '../../mapping/queue-arguments.ts';
+import type { ConnectionContext } from '../../connection/context.ts';
+import type { ConnectionInfo } from '../../connection/connection-info.ts';
+import type { AmqpChannel } from '../../channel/amqp-channel.ts';
+import type { Consumer } from '../../channel/consuming/consumer.ts';
+import { tableToJson } from '../../mapping/json-headers.ts';
+import { bindingKey } from '../../topology/records.ts';
+import { type Binding, type Exchange, type Queue, consumerCount } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import { EMPTY_TABLE } from '../../wire/field-table.ts';
+import type { ConsumerFacts, Json } from '../../model/clients.ts';
 import {
   channelStats,
   CLIENT_STATS,
@@ -19,8 +19,8 @@ import {
   OCTETS,
   QUEUE_STATS,
   queueStats,
-} from './stats.js';
-import type { Statistics } from './statistics.js';
+} from './stats.ts';
+import type { Statistics } from './statistics.ts';
 
 /** The node's name in every answer. */
 export const NODE = 'polymq@localhost';

@@ -1,8 +1,8 @@
 // Checks Polymq's answers. A field that is missing must stop the step, and not count as "stored" or "empty".
 import * as v from 'valibot';
-import { BrokerError } from '../../../../core/errors.js';
-import type { MigrationRun } from '../../../kit/migration.js';
-import type { CallStep, Step } from '../steps.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import type { CallStep, Step } from '../steps.ts';
 
 const count = v.number();
 const list = v.array(v.unknown());

@@ -1,8 +1,8 @@
 // Takes a bounded batch of messages from RabbitMQ. No consumer outlives its batch, because RabbitMQ cannot pause one.
 import type { Channel, Message } from 'amqplib';
-import { messageOf } from '../../shovels/raw-properties.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { TakenMessage } from '../steps.js';
+import { messageOf } from '../../shovels/raw-properties.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { TakenMessage } from '../steps.ts';
 
 interface Wanted {
   readonly queue: string;

@@ -1,12 +1,12 @@
 // Reads the messages of a catch queue, which are dead letters of their own queue.
 import type { Message } from 'amqplib';
-import { deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.js';
-import { readable } from '../../mapping/edited-properties.js';
-import { messageOf } from '../../shovels/raw-properties.js';
-import { EMPTY_TABLE, stringField, type FieldTable } from '../../wire/field-table.js';
-import { encodeProperties } from '../../wire/properties.js';
-import type { TakenMessage } from '../steps.js';
-import { encodeMessage } from './batches.js';
+import { deathsOf, readDeathField, type DeathEntry } from '../../mapping/death-headers.ts';
+import { readable } from '../../mapping/edited-properties.ts';
+import { messageOf } from '../../shovels/raw-properties.ts';
+import { EMPTY_TABLE, stringField, type FieldTable } from '../../wire/field-table.ts';
+import { encodeProperties } from '../../wire/properties.ts';
+import type { TakenMessage } from '../steps.ts';
+import { encodeMessage } from './batches.ts';
 
 /** Whether a caught message was rejected, has expired or has overflowed, so that RabbitMQ would have dropped it anyway. */
 export function isDiscarded(message: Message): boolean {

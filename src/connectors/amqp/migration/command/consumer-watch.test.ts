@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../../../base/clock.js';
-import { ConsumerWatch } from './consumer-watch.js';
-import type { SourceQueue } from './source-fields.js';
+import type { Clock } from '../../../../base/clock.ts';
+import { ConsumerWatch } from './consumer-watch.ts';
+import type { SourceQueue } from './source-fields.ts';
 
 function setUp(given: Partial<SourceQueue> = {}) {
   const world = { now: 1000, isFollowing: true, isShovelled: false, target: undefined as string | undefined };

@@ -1,8 +1,8 @@
-import type { Clock } from '../../../../base/clock.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { QueueUsage } from '../steps.js';
-import { POLLING_RISK } from './plan/findings.js';
-import type { SourceQueue } from './source-fields.js';
+import type { Clock } from '../../../../base/clock.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { QueueUsage } from '../steps.ts';
+import { POLLING_RISK } from './plan/findings.ts';
+import type { SourceQueue } from './source-fields.ts';
 
 const { reconnectMs, statisticsMs } = MIGRATION_LIMITS;
 

@@ -1,7 +1,7 @@
-import type { Table } from '../../../../input/schemas/read.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type QueueName } from '../steps.js';
-import type { Link } from './link.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { labelOf, type QueueName } from '../steps.ts';
+import type { Link } from './link.ts';
 import {
   CATCH_PREFIX,
   isUnlimited,
@@ -9,10 +9,10 @@ import {
   overriding,
   ownQueueName,
   removeLimits,
-} from './own-queues.js';
-import { acceptOption, lastDeliveryRisk, UNSURE_DEAD_LETTERS } from './plan/findings.js';
-import type { Path } from './plan/routing.js';
-import type { QueueSettings, SourceApi } from './source-api.js';
+} from './own-queues.ts';
+import { acceptOption, lastDeliveryRisk, UNSURE_DEAD_LETTERS } from './plan/findings.ts';
+import type { Path } from './plan/routing.ts';
+import type { QueueSettings, SourceApi } from './source-api.ts';
 
 const { ampleLimit } = MIGRATION_LIMITS;
 

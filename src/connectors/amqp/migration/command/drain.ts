@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
-import type { MigrationRun } from '../../../kit/migration.js';
-import { reasonOf } from '../../shovels/session.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { keyOf, labelOf } from '../steps.js';
-import type { Migration } from './migration.js';
-import { idlePauseMs, takeTurns } from './move.js';
-import { leftoversOf } from './outcome.js';
-import { ConsumerTable, printClients, printList, printRevoked, printRisks } from './report.js';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import { reasonOf } from '../../shovels/session.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { keyOf, labelOf } from '../steps.ts';
+import type { Migration } from './migration.ts';
+import { idlePauseMs, takeTurns } from './move.ts';
+import { leftoversOf } from './outcome.ts';
+import { ConsumerTable, printClients, printList, printRevoked, printRisks } from './report.ts';
 
 const { patienceMs, staleCountsMs, surveyMs } = MIGRATION_LIMITS;
 

@@ -1,11 +1,11 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Channel, ChannelModel } from 'amqplib';
-import { SHOVEL_LIMITS } from '../../shovels/limits.js';
-import { keepPropertiesRaw } from '../../shovels/raw-properties.js';
-import { connectRemote, type RemoteLogin } from '../../shovels/remote-connection.js';
-import { reasonOf } from '../../shovels/session.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { EXCLUSIVE, OWN_PREFIX } from './own-queues.js';
+import { SHOVEL_LIMITS } from '../../shovels/limits.ts';
+import { keepPropertiesRaw } from '../../shovels/raw-properties.ts';
+import { connectRemote, type RemoteLogin } from '../../shovels/remote-connection.ts';
+import { reasonOf } from '../../shovels/session.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { EXCLUSIVE, OWN_PREFIX } from './own-queues.ts';
 
 const RESOURCE_LOCKED = 405;
 

@@ -1,7 +1,7 @@
-import { bindingId } from '../estate.js';
-import { keyOf, type Subscriber } from '../steps.js';
-import { readBinding } from './plan/source-estate.js';
-import type { SourceApi } from './source-api.js';
+import { bindingId } from '../estate.ts';
+import { keyOf, type Subscriber } from '../steps.ts';
+import { readBinding } from './plan/source-estate.ts';
+import type { SourceApi } from './source-api.ts';
 
 /** A warning for each of these bindings that RabbitMQ lacks although it has the exchange. */
 export async function describeMissingBindings(

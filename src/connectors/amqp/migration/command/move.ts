@@ -1,9 +1,9 @@
-import type { Clock } from '../../../../base/clock.js';
-import { reasonOf } from '../../shovels/session.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { CallStep, QueueName, Requests } from '../steps.js';
-import type { Link } from './link.js';
-import type { ConsumerWatch } from './consumer-watch.js';
+import type { Clock } from '../../../../base/clock.ts';
+import { reasonOf } from '../../shovels/session.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { CallStep, QueueName, Requests } from '../steps.ts';
+import type { Link } from './link.ts';
+import type { ConsumerWatch } from './consumer-watch.ts';
 
 /** The two brokers. */
 export interface Endpoints {

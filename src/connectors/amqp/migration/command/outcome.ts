@@ -1,15 +1,15 @@
 // Decides whether a migration is complete.
-import type { MigrationRun } from '../../../kit/migration.js';
-import { reasonOf } from '../../shovels/session.js';
-import { keyOf, labelOf, type QueueUsage } from '../steps.js';
-import type { Migration } from './migration.js';
-import type { Move } from './move.js';
-import { CATCH_PREFIX, isOwnQueue, ownQueueName } from './own-queues.js';
-import { describeRisk, riskName, unaccepted, type Finding } from './plan/findings.js';
-import { ProxyQueue } from './proxy-queue.js';
-import { printList } from './report.js';
-import type { SourceQueue } from './source-fields.js';
-import { StreamCopy } from './stream-copy.js';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import { reasonOf } from '../../shovels/session.ts';
+import { keyOf, labelOf, type QueueUsage } from '../steps.ts';
+import type { Migration } from './migration.ts';
+import type { Move } from './move.ts';
+import { CATCH_PREFIX, isOwnQueue, ownQueueName } from './own-queues.ts';
+import { describeRisk, riskName, unaccepted, type Finding } from './plan/findings.ts';
+import { ProxyQueue } from './proxy-queue.ts';
+import { printList } from './report.ts';
+import type { SourceQueue } from './source-fields.ts';
+import { StreamCopy } from './stream-copy.ts';
 
 /** Something that keeps a migration from being complete. One that is not `isLasting` may be an outage or an old count. */
 export interface Leftover {

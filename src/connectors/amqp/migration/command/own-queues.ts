@@ -1,10 +1,10 @@
 // The queues and policies that the command adds to RabbitMQ.
 import { createHash } from 'node:crypto';
-import type { Table } from '../../../../input/schemas/read.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { QueueName } from '../steps.js';
-import type { SourceApi, SourcePolicy } from './source-api.js';
-import type { SourceQueue } from './source-fields.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { QueueName } from '../steps.ts';
+import type { SourceApi, SourcePolicy } from './source-api.ts';
+import type { SourceQueue } from './source-fields.ts';
 
 export const OWN_PREFIX = 'polymq-migrate-';
 /** Of the durable queues, which outlive a killed command so that the next run finds their messages. */

@@ -1,8 +1,8 @@
-import { SystemIds } from '../../../../base/ids.js';
-import { keyOf, type QueueName } from '../steps.js';
-import type { Link } from './link.js';
-import { EXCLUSIVE, OWN_PREFIX } from './own-queues.js';
-import type { SourceApi } from './source-api.js';
+import { SystemIds } from '../../../../base/ids.ts';
+import { keyOf, type QueueName } from '../steps.ts';
+import type { Link } from './link.ts';
+import { EXCLUSIVE, OWN_PREFIX } from './own-queues.ts';
+import type { SourceApi } from './source-api.ts';
 
 /**
  * Reads how often clients have polled each queue with `basic.get`. RabbitMQ's statistics have no count for a queue that nobody has

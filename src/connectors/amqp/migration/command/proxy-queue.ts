@@ -1,9 +1,9 @@
-import { SystemIds } from '../../../../base/ids.js';
-import { canonicalJson } from '../estate.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type Subscriber, type SubscriberBinding } from '../steps.js';
-import type { Link } from './link.js';
-import type { Migration } from './migration.js';
+import { SystemIds } from '../../../../base/ids.ts';
+import { canonicalJson } from '../estate.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { labelOf, type Subscriber, type SubscriberBinding } from '../steps.ts';
+import type { Link } from './link.ts';
+import type { Migration } from './migration.ts';
 import {
   EXCLUSIVE,
   keepingPolicyName,
@@ -11,10 +11,10 @@ import {
   ownQueueName,
   PROXY_PREFIX,
   removeLimits,
-} from './own-queues.js';
-import { riskName, type RiskyFinding } from './plan/findings.js';
-import { QueueMove } from './queue-move.js';
-import type { SourceQueue } from './source-fields.js';
+} from './own-queues.ts';
+import { riskName, type RiskyFinding } from './plan/findings.ts';
+import { QueueMove } from './queue-move.ts';
+import type { SourceQueue } from './source-fields.ts';
 
 /** The argument of a durable proxy queue that names its queue in Polymq. */
 const TARGET = 'x-polymq-for';

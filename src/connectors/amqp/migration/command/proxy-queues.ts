@@ -1,15 +1,15 @@
 import { setTimeout } from 'node:timers/promises';
-import { reasonOf } from '../../shovels/session.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { keyOf, labelOf, type Answers, type Subscriber } from '../steps.js';
-import type { Migration } from './migration.js';
-import { describeMissingBindings } from './missing-bindings.js';
-import { idlePauseMs, takeTurns } from './move.js';
-import { OWN_PREFIX } from './own-queues.js';
-import { describeRisk, unaccepted } from './plan/findings.js';
-import { ProxyQueue } from './proxy-queue.js';
-import type { QueueMove } from './queue-move.js';
-import { whyStaying } from './survey.js';
+import { reasonOf } from '../../shovels/session.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { keyOf, labelOf, type Answers, type Subscriber } from '../steps.ts';
+import type { Migration } from './migration.ts';
+import { describeMissingBindings } from './missing-bindings.ts';
+import { idlePauseMs, takeTurns } from './move.ts';
+import { OWN_PREFIX } from './own-queues.ts';
+import { describeRisk, unaccepted } from './plan/findings.ts';
+import { ProxyQueue } from './proxy-queue.ts';
+import type { QueueMove } from './queue-move.ts';
+import { whyStaying } from './survey.ts';
 
 /**
  * For each queue that exists only in Polymq, keeps a proxy queue in RabbitMQ with the same bindings, and forwards its messages.

@@ -1,12 +1,12 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Channel, Message, Replies } from 'amqplib';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { QueueName, Requests, TakenMessage } from '../steps.js';
-import { consumeBatch, encodeMessage, getBatch, inRequests, nextBatchSize } from './batches.js';
-import { encodeCaught, isDiscarded } from './caught-messages.js';
-import type { DeliveryGuard } from './delivery-guard.js';
-import { Move, type Endpoints } from './move.js';
-import type { ConsumerWatch } from './consumer-watch.js';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { QueueName, Requests, TakenMessage } from '../steps.ts';
+import { consumeBatch, encodeMessage, getBatch, inRequests, nextBatchSize } from './batches.ts';
+import { encodeCaught, isDiscarded } from './caught-messages.ts';
+import type { DeliveryGuard } from './delivery-guard.ts';
+import { Move, type Endpoints } from './move.ts';
+import type { ConsumerWatch } from './consumer-watch.ts';
 
 /** Messages that have been taken and are not stored yet. They are never requeued, which would use up their deliveries. */
 interface Held {

@@ -1,11 +1,11 @@
-import type { MigrationRun } from '../../../kit/migration.js';
-import { keyOf, labelOf } from '../steps.js';
-import type { Migration } from './migration.js';
-import { describeRisk } from './plan/findings.js';
-import type { Plan } from './plan/planner.js';
-import { whyStaying } from './survey.js';
-import { EXPORTED_SECTIONS, type SourceQueue } from './source-fields.js';
-import { StreamCopy } from './stream-copy.js';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import { keyOf, labelOf } from '../steps.ts';
+import type { Migration } from './migration.ts';
+import { describeRisk } from './plan/findings.ts';
+import type { Plan } from './plan/planner.ts';
+import { whyStaying } from './survey.ts';
+import { EXPORTED_SECTIONS, type SourceQueue } from './source-fields.ts';
+import { StreamCopy } from './stream-copy.ts';
 
 const COUNTED = [...EXPORTED_SECTIONS, 'topic_permissions'] as const;
 

@@ -1,10 +1,10 @@
-import { BrokerError } from '../../../../core/errors.js';
-import type { MigrationRun } from '../../../kit/migration.js';
-import { Drain } from './drain.js';
-import { Migration } from './migration.js';
-import { reportOutcome } from './outcome.js';
-import { printPlan } from './report.js';
-import { ProxyQueues } from './proxy-queues.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import { Drain } from './drain.ts';
+import { Migration } from './migration.ts';
+import { reportOutcome } from './outcome.ts';
+import { printPlan } from './report.ts';
+import { ProxyQueues } from './proxy-queues.ts';
 
 /** `polymq migrate rabbitmq`. Only this process knows RabbitMQ's password. */
 export async function migrate(run: MigrationRun): Promise<readonly string[]> {

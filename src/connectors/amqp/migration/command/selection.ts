@@ -1,7 +1,7 @@
-import { globMatcher } from '../../../../base/glob.js';
-import { invalidArgument } from '../../../../core/errors.js';
-import type { MigrationRun } from '../../../kit/migration.js';
-import type { QueueName } from '../steps.js';
+import { globMatcher } from '../../../../base/glob.ts';
+import { invalidArgument } from '../../../../core/errors.ts';
+import type { MigrationRun } from '../../../kit/migration.ts';
+import type { QueueName } from '../steps.ts';
 
 interface Pattern {
   readonly text: string;

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { SourceApi } from './source-api.js';
+import { SourceApi } from './source-api.ts';
 
 async function apiWith(parameters: readonly object[]): Promise<SourceApi> {
   const server = createServer((_request, response) => response.end(JSON.stringify(parameters)));

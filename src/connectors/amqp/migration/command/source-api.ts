@@ -1,17 +1,17 @@
 import { unescape } from 'node:querystring';
 import { setTimeout } from 'node:timers/promises';
 import * as v from 'valibot';
-import { keepingNumbers } from '../../../../base/exact-json.js';
-import { isObject, tryParseJson } from '../../../../base/json.js';
-import { BrokerError, invalidArgument } from '../../../../core/errors.js';
-import type { Environment } from '../../../../input/files/variables.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import { reasonOf } from '../../shovels/session.js';
-import { parseUri, type RemoteBroker } from '../../shovels/uri.js';
-import type { EstateBinding } from '../estate.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { keyOf, type QueueName } from '../steps.js';
-import { EXPORTED_SECTIONS, FIELDS, readQueue, type Read, type SourceQueue } from './source-fields.js';
+import { keepingNumbers } from '../../../../base/exact-json.ts';
+import { isObject, tryParseJson } from '../../../../base/json.ts';
+import { BrokerError, invalidArgument } from '../../../../core/errors.ts';
+import type { Environment } from '../../../../input/files/variables.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { reasonOf } from '../../shovels/session.ts';
+import { parseUri, type RemoteBroker } from '../../shovels/uri.ts';
+import type { EstateBinding } from '../estate.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { keyOf, type QueueName } from '../steps.ts';
+import { EXPORTED_SECTIONS, FIELDS, readQueue, type Read, type SourceQueue } from './source-fields.ts';
 
 export type SourcePolicy = Read<'policy'>;
 export type QueueStatistics = Read<'statistics'>;

@@ -1,7 +1,7 @@
 // The fields that the command reads from RabbitMQ's management API. Each is either required, or undefined when RabbitMQ does not
 // say. None has a default, because RabbitMQ leaves fields out while its statistics are off or late, and while a queue is down.
 import * as v from 'valibot';
-import { SHOVEL_COMPONENT } from '../../model/shovels.js';
+import { SHOVEL_COMPONENT } from '../../model/shovels.ts';
 
 function orUnknown<S extends v.GenericSchema>(schema: S) {
   return v.fallback(v.optional(schema), undefined);

@@ -1,9 +1,9 @@
 import type { Message } from 'amqplib';
-import { SHOVEL_LIMITS } from '../../shovels/limits.js';
-import { messageOf } from '../../shovels/raw-properties.js';
-import { takeHeader } from '../broker-headers.js';
-import { consumeBatch, encodeMessage, inRequests, nextBatchSize } from './batches.js';
-import { Move } from './move.js';
+import { SHOVEL_LIMITS } from '../../shovels/limits.ts';
+import { messageOf } from '../../shovels/raw-properties.ts';
+import { takeHeader } from '../broker-headers.ts';
+import { consumeBatch, encodeMessage, inRequests, nextBatchSize } from './batches.ts';
+import { Move } from './move.ts';
 
 const SILENT = 'RabbitMQ counts messages in the stream, but has delivered none';
 

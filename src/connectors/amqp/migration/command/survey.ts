@@ -1,6 +1,6 @@
 // What the command learns when it looks at RabbitMQ as a whole.
-import { QUEUE_TYPES } from '../../mapping/queue-type.js';
-import type { Read, SourceQueue } from './source-fields.js';
+import { QUEUE_TYPES } from '../../mapping/queue-type.ts';
+import type { Read, SourceQueue } from './source-fields.ts';
 
 /** What RabbitMQ has now in the selected virtual hosts. */
 export interface Survey {

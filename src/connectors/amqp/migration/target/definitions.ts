@@ -1,30 +1,30 @@
-import { BrokerError } from '../../../../core/errors.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../rabbitmq-versions.js';
-import type { Api } from '../../management/api.js';
-import { readDefinitions } from '../../management/definitions/definitions-file.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../rabbitmq-versions.ts';
+import type { Api } from '../../management/api.ts';
+import { readDefinitions } from '../../management/definitions/definitions-file.ts';
 import {
   importDefinitions,
   rehearseImport,
   type ImportFailure,
-} from '../../management/definitions/definitions-import.js';
-import { entriesOf, readText } from '../../management/definitions/entries.js';
-import type { Caller } from '../../management/known-users.js';
-import { planOf } from '../../shovels/plan.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
-import { type Answers, type Requests, entryId, labelOf, type MigratedUser, type Refusal } from '../steps.js';
-import { differencesOf } from './differences.js';
-import { reviewHeldMessages } from './held-messages.js';
-import { inSlices } from '../../../../base/slices.js';
+} from '../../management/definitions/definitions-import.ts';
+import { entriesOf, readText } from '../../management/definitions/entries.ts';
+import type { Caller } from '../../management/known-users.ts';
+import { planOf } from '../../shovels/plan.ts';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.ts';
+import { type Answers, type Requests, entryId, labelOf, type MigratedUser, type Refusal } from '../steps.ts';
+import { differencesOf } from './differences.ts';
+import { reviewHeldMessages } from './held-messages.ts';
+import { inSlices } from '../../../../base/slices.ts';
 import { isDeepStrictEqual } from 'node:util';
-import { globalParameters, parametersOf } from '../../management/routes/parameters.js';
-import { policiesOf } from '../../management/routes/policies.js';
-import { aboutOf } from '../../management/routes/vhosts.js';
-import { percentEncode } from '../../../../base/percent.js';
-import { ownBrokerOf } from '../../../../core/access/own-authority.js';
-import type { Change } from '../../../../core/registry/types.js';
-import { estateOf, factsOf } from './estate.js';
-import { upgradeQueues } from '../../topology/queue-upgrades.js';
+import { globalParameters, parametersOf } from '../../management/routes/parameters.ts';
+import { policiesOf } from '../../management/routes/policies.ts';
+import { aboutOf } from '../../management/routes/vhosts.ts';
+import { percentEncode } from '../../../../base/percent.ts';
+import { ownBrokerOf } from '../../../../core/access/own-authority.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import { estateOf, factsOf } from './estate.ts';
+import { upgradeQueues } from '../../topology/queue-upgrades.ts';
 
 /** The sections whose entries an import would replace, with their name in the singular and the fields that identify an entry. */
 const SECTIONS = {

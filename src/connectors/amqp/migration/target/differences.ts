@@ -1,15 +1,15 @@
-import { inSlices } from '../../../../base/slices.js';
-import { isFromRabbitMq4 } from '../../rabbitmq-versions.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import type { Api } from '../../management/api.js';
-import { entriesOf, readText } from '../../management/definitions/entries.js';
-import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.js';
-import { EFFECTIVE } from '../../mapping/ignored-settings.js';
-import { sameTable } from '../../topology/headers-match.js';
-import { resourceKey } from '../../topology/records.js';
-import type { Queue } from '../../model/types.js';
-import { labelOf } from '../steps.js';
-import { isObject } from '../../../../base/json.js';
+import { inSlices } from '../../../../base/slices.ts';
+import { isFromRabbitMq4 } from '../../rabbitmq-versions.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { Api } from '../../management/api.ts';
+import { entriesOf, readText } from '../../management/definitions/entries.ts';
+import { DELAYED_RETRY_KEYS } from '../../mapping/delayed-retry.ts';
+import { EFFECTIVE } from '../../mapping/ignored-settings.ts';
+import { sameTable } from '../../topology/headers-match.ts';
+import { resourceKey } from '../../topology/records.ts';
+import type { Queue } from '../../model/types.ts';
+import { labelOf } from '../steps.ts';
+import { isObject } from '../../../../base/json.ts';
 
 /** Names in one sentence. */
 const EXAMPLES_MAX = 5;

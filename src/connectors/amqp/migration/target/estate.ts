@@ -1,10 +1,10 @@
-import { inSlices } from '../../../../base/slices.js';
-import type { Api } from '../../management/api.js';
-import { protocolOf } from '../../management/routes/health.js';
-import { tableToJson } from '../../mapping/json-headers.js';
-import { describeResource, type Estate, type EstateBinding, type Resource } from '../estate.js';
-import type { BrokerFacts } from '../steps.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
+import { inSlices } from '../../../../base/slices.ts';
+import type { Api } from '../../management/api.ts';
+import { protocolOf } from '../../management/routes/health.ts';
+import { tableToJson } from '../../mapping/json-headers.ts';
+import { describeResource, type Estate, type EstateBinding, type Resource } from '../estate.ts';
+import type { BrokerFacts } from '../steps.ts';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.ts';
 
 /** The topology of these virtual hosts. Exclusive queues belong to their connections, and are left out. */
 export async function estateOf({ context }: Api, vhosts: readonly string[]): Promise<Estate> {

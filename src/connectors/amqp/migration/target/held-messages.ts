@@ -1,15 +1,15 @@
-import { inSlices } from '../../../../base/slices.js';
-import { ownBrokerOf } from '../../../../core/access/own-authority.js';
-import type { BrokerView } from '../../../../core/broker-api.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import type { Api } from '../../management/api.js';
-import { entriesOf, readText } from '../../management/definitions/entries.js';
-import { integerOf } from '../../mapping/queue-arguments.js';
-import { sameValue } from '../../topology/headers-match.js';
-import { resourceKey } from '../../topology/records.js';
-import type { Queue } from '../../model/types.js';
-import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.js';
-import { labelOf, type Endangered } from '../steps.js';
+import { inSlices } from '../../../../base/slices.ts';
+import { ownBrokerOf } from '../../../../core/access/own-authority.ts';
+import type { BrokerView } from '../../../../core/broker-api.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { Api } from '../../management/api.ts';
+import { entriesOf, readText } from '../../management/definitions/entries.ts';
+import { integerOf } from '../../mapping/queue-arguments.ts';
+import { sameValue } from '../../topology/headers-match.ts';
+import { resourceKey } from '../../topology/records.ts';
+import type { Queue } from '../../model/types.ts';
+import { EMPTY_TABLE, type FieldTable } from '../../wire/field-table.ts';
+import { labelOf, type Endangered } from '../steps.ts';
 
 /** Policy keys that drop messages, and keys that save messages from a limit. */
 const LIMITS = ['max-length', 'max-length-bytes', 'message-ttl', 'expires', 'delivery-limit', 'max-age'];

@@ -1,22 +1,22 @@
-import { keptBySender, type OutgoingMessage } from '../../../../core/message.js';
+import { keptBySender, type OutgoingMessage } from '../../../../core/message.ts';
 import {
   countOf,
   deathsOf,
   lastQueueOf,
   readDeathField,
   type DeathEntry,
-} from '../../mapping/death-headers.js';
-import { readable } from '../../mapping/edited-properties.js';
-import { encodeOrigin, encodeRoute } from '../../mapping/message-origin.js';
-import { DURATION_MS_MAX } from '../../mapping/publish-properties.js';
-import type { QueueChannelMapping } from '../../mapping/queue-channel.js';
-import { withPlainValue } from '../../mapping/value-bodies.js';
-import type { Queue } from '../../model/types.js';
-import { EMPTY_TABLE } from '../../wire/field-table.js';
-import { scanProperties } from '../../wire/property-scan.js';
-import { takeHeader } from '../broker-headers.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { TakenMessage } from '../steps.js';
+} from '../../mapping/death-headers.ts';
+import { readable } from '../../mapping/edited-properties.ts';
+import { encodeOrigin, encodeRoute } from '../../mapping/message-origin.ts';
+import { DURATION_MS_MAX } from '../../mapping/publish-properties.ts';
+import type { QueueChannelMapping } from '../../mapping/queue-channel.ts';
+import { withPlainValue } from '../../mapping/value-bodies.ts';
+import type { Queue } from '../../model/types.ts';
+import { EMPTY_TABLE } from '../../wire/field-table.ts';
+import { scanProperties } from '../../wire/property-scan.ts';
+import { takeHeader } from '../broker-headers.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { TakenMessage } from '../steps.ts';
 
 export interface Place {
   readonly mapping: QueueChannelMapping;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Requests } from '../steps.js';
-import { RepeatCounter } from './repeats.js';
+import type { Requests } from '../steps.ts';
+import { RepeatCounter } from './repeats.ts';
 
 function batch(from: number, to: number, interruption?: 'new' | 'earlier', body?: string): Requests['store'] {
   const messages = Array.from({ length: to - from }, (_, at) => ({

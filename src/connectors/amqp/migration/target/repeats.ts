@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
-import { MIGRATION_LIMITS } from '../limits.js';
-import type { Requests, TakenMessage } from '../steps.js';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import type { Requests, TakenMessage } from '../steps.ts';
 
 const { repeatWindow } = MIGRATION_LIMITS;
 

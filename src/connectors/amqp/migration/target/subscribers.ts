@@ -1,23 +1,23 @@
-import { realTime, type Clock } from '../../../../base/clock.js';
-import { inSlices } from '../../../../base/slices.js';
-import { ROUTE_KIND } from '../../../../core/queue-state.js';
-import type { RegistryView } from '../../../../core/registry/types.js';
-import { pause } from '../../../kit/delivery/pause.js';
+import { realTime, type Clock } from '../../../../base/clock.ts';
+import { inSlices } from '../../../../base/slices.ts';
+import { ROUTE_KIND } from '../../../../core/queue-state.ts';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import { pause } from '../../../kit/delivery/pause.ts';
 import {
   INTERNAL_SUBSCRIPTION_KIND,
   type StoredRoute,
   type InternalSubscriptionRecord,
-} from '../../../kit/resources/route-records.js';
-import type { ConnectionContext } from '../../connection/context.js';
-import { tableToJson } from '../../mapping/json-headers.js';
-import { EVERY_MESSAGE } from '../../topology/binding-table.js';
-import { isDurable } from '../../topology/channel-settings.js';
-import type { Topology } from '../../topology/topology.js';
-import { isHashing, routingTypeOf, type Binding, type Queue } from '../../model/types.js';
-import type { Vhost } from '../../topology/vhost.js';
-import { MIGRATION_LIMITS } from '../limits.js';
-import { labelOf, type Answers, type Requests, type Subscriber } from '../steps.js';
-import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.js';
+} from '../../../kit/resources/route-records.ts';
+import type { ConnectionContext } from '../../connection/context.ts';
+import { tableToJson } from '../../mapping/json-headers.ts';
+import { EVERY_MESSAGE } from '../../topology/binding-table.ts';
+import { isDurable } from '../../topology/channel-settings.ts';
+import type { Topology } from '../../topology/topology.ts';
+import { isHashing, routingTypeOf, type Binding, type Queue } from '../../model/types.ts';
+import type { Vhost } from '../../topology/vhost.ts';
+import { MIGRATION_LIMITS } from '../limits.ts';
+import { labelOf, type Answers, type Requests, type Subscriber } from '../steps.ts';
+import { SHOVEL_KIND, type ShovelRecord } from '../../model/shovels.ts';
 
 /**
  * Tells a following migration of the queues and MQTT subscriptions here. A new binding is confirmed only when the command has made it in RabbitMQ too,

@@ -1,19 +1,19 @@
 import * as v from 'valibot';
-import { percentEncode } from '../../../../base/percent.js';
-import { ownBrokerOf } from '../../../../core/access/own-authority.js';
-import { nameOf } from '../../../../core/access/principal.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { MigrationSteps } from '../../../kit/migration.js';
-import type { LocalAccess } from '../../access/local-access.js';
-import { Api } from '../../management/api.js';
-import { httpErrorOf } from '../../management/http-error.js';
-import type { Caller } from '../../management/known-users.js';
-import { REQUESTS, type Answers, type Requests, type Step } from '../steps.js';
-import { importPart, planImport } from './definitions.js';
-import { Intake } from './intake.js';
-import { Subscribers } from './subscribers.js';
-import type { AdminContext } from '../../shovels/running.js';
+import { percentEncode } from '../../../../base/percent.ts';
+import { ownBrokerOf } from '../../../../core/access/own-authority.ts';
+import { nameOf } from '../../../../core/access/principal.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import type { MigrationSteps } from '../../../kit/migration.ts';
+import type { LocalAccess } from '../../access/local-access.ts';
+import { Api } from '../../management/api.ts';
+import { httpErrorOf } from '../../management/http-error.ts';
+import type { Caller } from '../../management/known-users.ts';
+import { REQUESTS, type Answers, type Requests, type Step } from '../steps.ts';
+import { importPart, planImport } from './definitions.ts';
+import { Intake } from './intake.ts';
+import { Subscribers } from './subscribers.ts';
+import type { AdminContext } from '../../shovels/running.ts';
 
 const REPEATS_KIND = 'amqp.migration-repeats';
 

@@ -1,6 +1,6 @@
-import type { Subscription } from '../subscription.js';
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
+import type { Subscription } from '../subscription.ts';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
 
 /** ABORT discards the sends of a transaction, and leaves the messages that it settled unacknowledged. */
 export function abort(session: StompSession, frame: Frame): void {

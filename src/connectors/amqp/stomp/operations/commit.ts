@@ -1,8 +1,8 @@
-import { Transaction } from '../../channel/transaction.js';
-import { ReplyError } from '../../wire/reply.js';
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
-import { unansweredRefusalOf } from '../../errors.js';
+import { Transaction } from '../../channel/transaction.ts';
+import { ReplyError } from '../../wire/reply.ts';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
+import { unansweredRefusalOf } from '../../errors.ts';
 
 /** COMMIT runs the held frames as one AMQP transaction, so its sends and acknowledgements are stored together or not at all. */
 export async function commit(session: StompSession, frame: Frame): Promise<void> {

@@ -1,5 +1,5 @@
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
 
 /** The receipt of DISCONNECT means that all earlier sends are stored and that unacknowledged messages are back in their queues. */
 export async function disconnect({ parts }: StompSession, { headers }: Frame): Promise<void> {

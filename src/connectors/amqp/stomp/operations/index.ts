@@ -1,15 +1,15 @@
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
-import { abort } from './abort.js';
-import { ack } from './ack.js';
-import { begin } from './begin.js';
-import { commit } from './commit.js';
-import { disconnect } from './disconnect.js';
-import { nack } from './nack.js';
-import { send } from './send.js';
-import { subscribe } from './subscribe.js';
-import { unsubscribe } from './unsubscribe.js';
-import type { STOMP_RIGHTS } from '../rights.js';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
+import { abort } from './abort.ts';
+import { ack } from './ack.ts';
+import { begin } from './begin.ts';
+import { commit } from './commit.ts';
+import { disconnect } from './disconnect.ts';
+import { nack } from './nack.ts';
+import { send } from './send.ts';
+import { subscribe } from './subscribe.ts';
+import { unsubscribe } from './unsubscribe.ts';
+import type { STOMP_RIGHTS } from '../rights.ts';
 
 type Operation = (session: StompSession, frame: Frame) => Promise<void> | void;
 

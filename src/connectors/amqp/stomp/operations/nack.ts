@@ -1,6 +1,6 @@
-import { booleanHeader } from '../header-values.js';
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
+import { booleanHeader } from '../header-values.ts';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
 
 /** NACK requeues the messages that an ACK would remove. With `requeue:false`, they are dead-lettered or dropped. */
 export function nack(session: StompSession, frame: Frame): Promise<void> | undefined {

@@ -1,13 +1,13 @@
-import { ReplyError } from '../../wire/reply.js';
-import { TEMP_QUEUE } from '../destination.js';
-import { StompError } from '../errors.js';
-import { declarationOf } from '../queue-headers.js';
-import { reportRefusedSend } from '../refusals.js';
-import type { SendRoute, StompSession } from '../session.js';
-import { nameWithId } from '../subscription.js';
-import type { Frame } from '../wire/frame.js';
-import type { RecordedPublish, Refusal } from '../../../../transport/publishes/publish-ledger.js';
-import { unansweredRefusalOf } from '../../errors.js';
+import { ReplyError } from '../../wire/reply.ts';
+import { TEMP_QUEUE } from '../destination.ts';
+import { StompError } from '../errors.ts';
+import { declarationOf } from '../queue-headers.ts';
+import { reportRefusedSend } from '../refusals.ts';
+import type { SendRoute, StompSession } from '../session.ts';
+import { nameWithId } from '../subscription.ts';
+import type { Frame } from '../wire/frame.ts';
+import type { RecordedPublish, Refusal } from '../../../../transport/publishes/publish-ledger.ts';
+import { unansweredRefusalOf } from '../../errors.ts';
 
 const NOT_STORED =
   'a queue did not store the message, because it is full or unavailable; send it again later';

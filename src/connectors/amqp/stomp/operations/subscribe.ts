@@ -1,11 +1,11 @@
-import { EMPTY_TABLE } from '../../wire/field-table.js';
-import { destinationOf } from '../destination.js';
-import { invalidHeader, StompError } from '../errors.js';
-import { wholeHeader } from '../header-values.js';
-import { consumerArguments, declarationOf, ignoredHeaders, subscriptionQueue } from '../queue-headers.js';
-import { ACK_MODES, subscriptionName } from '../subscription.js';
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
+import { EMPTY_TABLE } from '../../wire/field-table.ts';
+import { destinationOf } from '../destination.ts';
+import { invalidHeader, StompError } from '../errors.ts';
+import { wholeHeader } from '../header-values.ts';
+import { consumerArguments, declarationOf, ignoredHeaders, subscriptionQueue } from '../queue-headers.ts';
+import { ACK_MODES, subscriptionName } from '../subscription.ts';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
 
 const PREFETCH_MAX = 65_535;
 

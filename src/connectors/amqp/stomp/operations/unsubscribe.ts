@@ -1,8 +1,8 @@
-import { StompError } from '../errors.js';
-import { isDurable } from '../queue-headers.js';
-import { subscriptionName } from '../subscription.js';
-import type { StompSession } from '../session.js';
-import type { Frame } from '../wire/frame.js';
+import { StompError } from '../errors.ts';
+import { isDurable } from '../queue-headers.ts';
+import { subscriptionName } from '../subscription.ts';
+import type { StompSession } from '../session.ts';
+import type { Frame } from '../wire/frame.ts';
 
 /** UNSUBSCRIBE ends a subscription. With `durable:true`, it also deletes the queue of a subscription to a topic. */
 export async function unsubscribe(session: StompSession, frame: Frame): Promise<void> {

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { GrowingBuffer } from '../../../../base/growing-buffer.js';
-import type { Frame, Version } from './frame.js';
+import { GrowingBuffer } from '../../../../base/growing-buffer.ts';
+import type { Frame, Version } from './frame.ts';
 
 export interface FrameLimits {
   readonly headBytes: number;

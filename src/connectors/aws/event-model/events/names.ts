@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { keyOf, namespaceOf } from '../../shared/namespaces.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
 
 /*
  * A bus's key is its name, after a prefix outside the default namespace. Archives, replays, connections and API destinations have keys

@@ -1,10 +1,10 @@
-import { need, type Need, type Right } from '../../../kit/access/declarations.js';
-import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import type { Owned } from '../../shared/access/ownership.js';
-import type { AwsConfig } from '../../config/config.js';
-import { busChannel, connectionResource, destinationResource, partsOfRuleKey } from './names.js';
-import type { DestinationRecord, ReplayRecord, RuleRecord } from './records.js';
-import { targetChannels, targetNeeds } from '../target-access.js';
+import { need, type Need, type Right } from '../../../kit/access/declarations.ts';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import type { Owned } from '../../shared/access/ownership.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { busChannel, connectionResource, destinationResource, partsOfRuleKey } from './names.ts';
+import type { DestinationRecord, ReplayRecord, RuleRecord } from './records.ts';
+import { targetChannels, targetNeeds } from '../target-access.ts';
 
 export function busNeed(right: Right, bus: string): Need {
   return need(right, 'queue', busChannel(bus));

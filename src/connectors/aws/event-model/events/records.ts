@@ -1,4 +1,4 @@
-import type { TargetDescription } from '../target.js';
+import type { TargetDescription } from '../target.ts';
 
 /* The registry entries of EventBridge. Fields in AWS's spelling are stored and returned as the client gave them. Times are in Unix ms. */
 

@@ -1,6 +1,6 @@
-import { BrokerError, type ErrorKind } from '../../../../core/errors.js';
-import { COMMON_ERRORS } from '../../shared/errors.js';
-import type { AwsErrorKind } from '../../wire/error.js';
+import { BrokerError, type ErrorKind } from '../../../../core/errors.ts';
+import { COMMON_ERRORS } from '../../shared/errors.ts';
+import type { AwsErrorKind } from '../../wire/error.ts';
 
 function modelled(type: string, status: number): AwsErrorKind {
   return { type, code: type, status, modelled: true };

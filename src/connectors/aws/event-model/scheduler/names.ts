@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { namespaceOf } from '../../shared/namespaces.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
 
 /* A group's key is its name, after a prefix outside the default namespace. A schedule's key is `{group key}:{name}`. */
 

@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { need, type Need, type Right } from '../../../kit/access/declarations.js';
-import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import type { Owned } from '../../shared/access/ownership.js';
-import type { AwsConfig } from '../../config/config.js';
-import { targetChannels, targetNeeds } from '../target-access.js';
-import type { TargetDescription } from '../target.js';
-import { namespaceOf } from '../../shared/namespaces.js';
-import { groupChannel, partsOfScheduleKey } from './names.js';
-import type { ScheduleRecord } from './records.js';
-import type { ScheduleSettings } from './schedule-input.js';
-import { sendingsOf } from './targets.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { need, type Need, type Right } from '../../../kit/access/declarations.ts';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import type { Owned } from '../../shared/access/ownership.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { targetChannels, targetNeeds } from '../target-access.ts';
+import type { TargetDescription } from '../target.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import { groupChannel, partsOfScheduleKey } from './names.ts';
+import type { ScheduleRecord } from './records.ts';
+import type { ScheduleSettings } from './schedule-input.ts';
+import { sendingsOf } from './targets.ts';
 
 /** Everyone who creates schedules in a group manages it, so only an administrator may override a schedule's owner. */
 const ADMINISTRATION = 'polymq.admin' as ChannelName;

@@ -1,8 +1,8 @@
-import type { RegistryEntry, RegistryView } from '../../../../core/registry/types.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { TagTable } from '../events/records.js';
-import { DEFAULT_GROUP } from './names.js';
-import type { ScheduleSettings } from './schedule-input.js';
+import type { RegistryEntry, RegistryView } from '../../../../core/registry/types.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { TagTable } from '../events/records.ts';
+import { DEFAULT_GROUP } from './names.ts';
+import type { ScheduleSettings } from './schedule-input.ts';
 
 /* The registry entries of Scheduler. Times are in Unix ms, except inside `settings`, which are as the API has them. */
 

@@ -1,12 +1,12 @@
 import * as v from 'valibot';
-import { readShape } from '../../../../input/schemas/read.js';
-import { oneOf, textLike, whole } from '../../../../input/schemas/shapes.js';
-import { queueNameOfArn } from '../../shared/names.js';
-import type { Input } from '../../shared/calls/input.js';
-import { invalid } from './errors.js';
-import { DEFAULT_GROUP } from './names.js';
-import { readExpression } from '../timing/expression.js';
-import { isTimeZone } from '../timing/time-zones.js';
+import { readShape } from '../../../../input/schemas/read.ts';
+import { oneOf, textLike, whole } from '../../../../input/schemas/shapes.ts';
+import { queueNameOfArn } from '../../shared/names.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { invalid } from './errors.ts';
+import { DEFAULT_GROUP } from './names.ts';
+import { readExpression } from '../timing/expression.ts';
+import { isTimeZone } from '../timing/time-zones.ts';
 
 /** AWS's limits. */
 const INPUT_BYTES_MAX = 256 * 1024;

@@ -1,11 +1,11 @@
-import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { tryParseObject } from '../../../../base/json.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import type { TargetDescription } from '../target.js';
-import { FIFO_SUFFIX, queueNameOfUrl } from '../../shared/names.js';
-import type { Namespace } from '../../config/namespace-schema.js';
-import { invalid } from './errors.js';
-import type { ScheduleTarget } from './schedule-input.js';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.ts';
+import { tryParseObject } from '../../../../base/json.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import type { TargetDescription } from '../target.ts';
+import { FIFO_SUFFIX, queueNameOfUrl } from '../../shared/names.ts';
+import type { Namespace } from '../../config/namespace-schema.ts';
+import { invalid } from './errors.ts';
+import type { ScheduleTarget } from './schedule-input.ts';
 
 const UNIVERSAL = /^arn:[^:]+:scheduler:::aws-sdk:(.+)$/;
 /** SQS, SNS and EventBridge all take ten entries in a batch. */

@@ -1,5 +1,5 @@
 import type { Cron } from 'croner';
-import { croner } from '../../../kit/on-demand.js';
+import { croner } from '../../../kit/on-demand.ts';
 
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;

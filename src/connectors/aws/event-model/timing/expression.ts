@@ -1,4 +1,4 @@
-import { readCron, type CronFields } from './cron.js';
+import { readCron, type CronFields } from './cron.ts';
 
 const UNITS_MS: Readonly<Record<string, number>> = { minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 const EXPRESSION_CHARS_MAX = 256;

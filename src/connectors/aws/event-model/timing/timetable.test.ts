@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { readSettings } from '../scheduler/schedule-input.js';
-import { isRuleSchedule, readExpression } from './expression.js';
-import { firingTimeOf, lastTimeUpTo, nextTimesOf, timetableOfSchedule, type Timetable } from './timetable.js';
+import { readSettings } from '../scheduler/schedule-input.ts';
+import { isRuleSchedule, readExpression } from './expression.ts';
+import { firingTimeOf, lastTimeUpTo, nextTimesOf, timetableOfSchedule, type Timetable } from './timetable.ts';
 
 const Target = { Arn: 'arn:aws:sqs:us-east-1:000000000000:q', RoleArn: 'arn:aws:iam::000000000000:role/r' };
 

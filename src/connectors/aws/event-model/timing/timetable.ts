@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import type { RuleRecord } from '../events/records.js';
-import type { ScheduleRecord } from '../scheduler/records.js';
-import { nextLocalTime, type CronFields } from './cron.js';
-import { readExpression } from './expression.js';
-import { momentOf, offsetAt } from './time-zones.js';
+import type { RuleRecord } from '../events/records.ts';
+import type { ScheduleRecord } from '../scheduler/records.ts';
+import { nextLocalTime, type CronFields } from './cron.ts';
+import { readExpression } from './expression.ts';
+import { momentOf, offsetAt } from './time-zones.ts';
 
 /** A client computes its start date a moment before the call. AWS allows it to be this far in the past. */
 export const START_GRACE_MS = 5 * 60_000;

@@ -1,17 +1,17 @@
-import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
-import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import { keyOf, namespaceOf } from '../../shared/namespaces.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { onArchive, TO_CREATE_ARCHIVE, TO_LIST_ARCHIVES } from '../access.js';
-import { busKeyOf, namedBus } from '../buses.js';
-import { ARN, checked, DESCRIPTION, secondsOf } from '../constraints.js';
-import { ArchiveNameShape, RetentionDaysShape } from '../../models/gen/events.js';
-import { alreadyExists, invalid, notFound } from '../../shared/events-errors.js';
-import { archiveChannel, busArn, busChannel, eventsArn, ruleKey } from '../../event-model/events/names.js';
-import { changing, ownEntries, sees } from '../operation.js';
-import { checkPattern } from '../patterns/pattern.js';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.ts';
+import type { Change, RegistryEntry } from '../../../../core/registry/types.ts';
+import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.ts';
+import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { onArchive, TO_CREATE_ARCHIVE, TO_LIST_ARCHIVES } from '../access.ts';
+import { busKeyOf, namedBus } from '../buses.ts';
+import { ARN, checked, DESCRIPTION, secondsOf } from '../constraints.ts';
+import { ArchiveNameShape, RetentionDaysShape } from '../../models/gen/events.ts';
+import { alreadyExists, invalid, notFound } from '../../shared/events-errors.ts';
+import { archiveChannel, busArn, busChannel, eventsArn, ruleKey } from '../../event-model/events/names.ts';
+import { changing, ownEntries, sees } from '../operation.ts';
+import { checkPattern } from '../patterns/pattern.ts';
 import {
   ARCHIVE_KIND,
   REPLAY_KIND,
@@ -19,10 +19,10 @@ import {
   type ArchiveRecord,
   type ReplayRecord,
   type RuleRecord,
-} from '../../event-model/events/records.js';
-import { ruleCreation } from '../rules.js';
-import { checkPatternStrictly } from '../strict-checks.js';
-import type { AwsContext } from '../../shared/context.js';
+} from '../../event-model/events/records.ts';
+import { ruleCreation } from '../rules.ts';
+import { checkPatternStrictly } from '../strict-checks.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /* An archive is a log, and a managed rule on its bus that appends the matching events to it. */
 

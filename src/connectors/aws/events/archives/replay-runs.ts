@@ -1,20 +1,20 @@
-import type { Worker } from '../../../kit/delivery/worker-kind.js';
-import type { PauseState } from '../../../kit/delivery/run-as-user.js';
-import { StepLoop } from '../../../kit/delivery/step-loop.js';
-import { Supervisor } from '../../../kit/delivery/supervisor.js';
-import type { ServedBy } from '../../../../core/ports/services.js';
-import { REPLAY_PROGRESS, type Replay } from '../services.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { LogEvent } from '../../../../core/log-types.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { findBus } from '../buses.js';
-import { archiveChannel } from '../../event-model/events/names.js';
-import { replayRunAs } from '../../event-model/events/owners.js';
-import { REPLAY_KIND, type ReplayRecord, isActive } from '../../event-model/events/records.js';
-import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.js';
-import type { Router } from '../routing/router.js';
-import type { AwsContext } from '../../shared/context.js';
-import { isTransient } from '../../shared/errors.js';
+import type { Worker } from '../../../kit/delivery/worker-kind.ts';
+import type { PauseState } from '../../../kit/delivery/run-as-user.ts';
+import { StepLoop } from '../../../kit/delivery/step-loop.ts';
+import { Supervisor } from '../../../kit/delivery/supervisor.ts';
+import type { ServedBy } from '../../../../core/ports/services.ts';
+import { REPLAY_PROGRESS, type Replay } from '../services.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { LogEvent } from '../../../../core/log-types.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { findBus } from '../buses.ts';
+import { archiveChannel } from '../../event-model/events/names.ts';
+import { replayRunAs } from '../../event-model/events/owners.ts';
+import { REPLAY_KIND, type ReplayRecord, isActive } from '../../event-model/events/records.ts';
+import { holdFields, readEvent, withId, type BusEvent } from '../routing/event.ts';
+import type { Router } from '../routing/router.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { isTransient } from '../../shared/errors.ts';
 
 /** The progress is stored after each page, so a crash repeats at most this many events. */
 const PAGE = { max: 100, maxBytes: 1024 * 1024 } as const;

@@ -1,42 +1,42 @@
-import type { Change, RegistryEntry } from '../../../../core/registry/types.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { ownerFor, pauseReason } from '../../../kit/delivery/run-as-user.js';
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import type { AwsConfig } from '../../config/config.js';
-import { keyOf } from '../../shared/namespaces.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { optionalStructure, optionalText, textsOf } from '../../shared/calls/input.js';
-import { AwsError } from '../../wire/error.js';
-import { onReplay, TO_START_REPLAY } from '../access.js';
-import { busKeyOf, busWithKey } from '../buses.js';
-import { ARN, checked, DESCRIPTION, NAME, optionalTime, secondsOf } from '../constraints.js';
+import type { Change, RegistryEntry } from '../../../../core/registry/types.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { ownerFor, pauseReason } from '../../../kit/delivery/run-as-user.ts';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { optionalStructure, optionalText, textsOf } from '../../shared/calls/input.ts';
+import { AwsError } from '../../wire/error.ts';
+import { onReplay, TO_START_REPLAY } from '../access.ts';
+import { busKeyOf, busWithKey } from '../buses.ts';
+import { ARN, checked, DESCRIPTION, NAME, optionalTime, secondsOf } from '../constraints.ts';
 import {
   alreadyExists,
   EVENTS_ERRORS,
   invalid,
   limitExceeded,
   notFound,
-} from '../../shared/events-errors.js';
+} from '../../shared/events-errors.ts';
 import {
   busArn,
   busChannel,
   eventsArn,
   partsOfRuleKey,
   readEventsArn,
-} from '../../event-model/events/names.js';
-import { changing, ownEntries, sees } from '../operation.js';
-import { replayRunAs } from '../../event-model/events/owners.js';
+} from '../../event-model/events/names.ts';
+import { changing, ownEntries, sees } from '../operation.ts';
+import { replayRunAs } from '../../event-model/events/owners.ts';
 import {
   ARCHIVE_KIND,
   REPLAY_KIND,
   type ArchiveRecord,
   type ReplayRecord,
   isActive,
-} from '../../event-model/events/records.js';
-import { ruleWithKey } from '../rules.js';
-import { ruleKeyOfArn } from '../tags.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { EventsContext } from '../context.js';
+} from '../../event-model/events/records.ts';
+import { ruleWithKey } from '../rules.ts';
+import { ruleKeyOfArn } from '../tags.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { EventsContext } from '../context.ts';
 
 const ACTIVE_REPLAYS_MAX = 10;
 /** No operation deletes a replay, so the oldest that has ended makes room beyond this number. */

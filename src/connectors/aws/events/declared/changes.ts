@@ -1,31 +1,31 @@
-import { requireNeeds } from '../../../kit/access/declarations.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { Actor } from '../../../kit/resources/resources.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import type { Input } from '../../shared/calls/input.js';
-import { onConnection, toChangeRule } from '../access.js';
-import { createArchive, deleteArchive, updateArchive } from '../archives/archives.js';
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { Actor } from '../../../kit/resources/resources.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { onConnection, toChangeRule } from '../access.ts';
+import { createArchive, deleteArchive, updateArchive } from '../archives/archives.ts';
 import {
   createApiDestination,
   deleteApiDestination,
   updateApiDestination,
-} from '../destinations/api-destinations.js';
+} from '../destinations/api-destinations.ts';
 import {
   connectionArn,
   createConnection,
   deleteConnection,
   updateConnection,
-} from '../destinations/connections.js';
-import { alreadyExists, invalid } from '../../shared/events-errors.js';
-import { busArn, isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.js';
-import { createEventBus } from '../operations/create-event-bus.js';
-import { deleteEventBus } from '../operations/delete-event-bus.js';
-import { deleteRule } from '../operations/delete-rule.js';
-import { putRule } from '../operations/put-rule.js';
-import { tagResource } from '../operations/tag-resource.js';
-import { updateEventBus } from '../operations/update-event-bus.js';
-import { changing } from '../operation.js';
+} from '../destinations/connections.ts';
+import { alreadyExists, invalid } from '../../shared/events-errors.ts';
+import { busArn, isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.ts';
+import { createEventBus } from '../operations/create-event-bus.ts';
+import { deleteEventBus } from '../operations/delete-event-bus.ts';
+import { deleteRule } from '../operations/delete-rule.ts';
+import { putRule } from '../operations/put-rule.ts';
+import { tagResource } from '../operations/tag-resource.ts';
+import { updateEventBus } from '../operations/update-event-bus.ts';
+import { changing } from '../operation.ts';
 import {
   CONNECTION_KIND,
   DESTINATION_KIND,
@@ -34,18 +34,18 @@ import {
   type DestinationRecord,
   type RuleRecord,
   type RuleTarget,
-} from '../../event-model/events/records.js';
-import { readTargets, withTargets } from '../rule-targets.js';
-import { namedRuleKey, ruleToChange, storeTargets } from '../rules.js';
+} from '../../event-model/events/records.ts';
+import { readTargets, withTargets } from '../rule-targets.ts';
+import { namedRuleKey, ruleToChange, storeTargets } from '../rules.ts';
 import type {
   ArchiveDefinition,
   BusDefinition,
   DestinationDefinition,
   RuleDefinition,
-} from '../../config/events-schema.js';
-import { targetInput } from './targets.js';
-import { runServiceOperation } from '../../event-model/checked-calls.js';
-import type { AwsContext } from '../../shared/context.js';
+} from '../../config/events-schema.ts';
+import { targetInput } from './targets.ts';
+import { runServiceOperation } from '../../event-model/checked-calls.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /* Creates, updates and deletes resources through EventBridge's own operations, with their checks. */
 

@@ -1,18 +1,18 @@
-import { declarationsIn, type Declaration } from '../../../kit/resources/declarations.js';
-import type { ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.js';
-import type { AwsConfig } from '../../config/config.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import { ruleKey } from '../../event-model/events/names.js';
-import type * as Changes from './changes.js';
+import { declarationsIn, type Declaration } from '../../../kit/resources/declarations.ts';
+import type { ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { prefixOfKey } from '../../../kit/access/namespaces.ts';
+import { ruleKey } from '../../event-model/events/names.ts';
+import type * as Changes from './changes.ts';
 import {
   archiveDefinition,
   busDefinition,
   destinationDefinition,
   ruleDefinition,
   type BusDefinition,
-} from '../../config/events-schema.js';
-import type { EventsContext } from '../context.js';
+} from '../../config/events-schema.ts';
+import type { EventsContext } from '../context.ts';
 
 /** The EventBridge resources that the configuration declares. */
 export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
@@ -43,7 +43,7 @@ type Abilities = Pick<ResourceCollection, 'operations' | 'publish' | 'preview'>;
 
 /** What a running connector can do with EventBridge's resources, by kind. The code that does it is loaded at the first call. */
 export function eventAbilities(services: EventsContext): Readonly<Record<string, Abilities>> {
-  const load = (): Promise<typeof Changes> => import('./changes.js');
+  const load = (): Promise<typeof Changes> => import('./changes.ts');
   const ownKey = (definition: BusDefinition): string => keyOf(services.config, definition.name, definition);
   const operationsOf = <D extends BusDefinition>(
     identity: Pick<ResourceOperations<D>, 'schema' | 'keyFields'> & { idOf(definition: D): string },
@@ -59,8 +59,8 @@ export function eventAbilities(services: EventsContext): Readonly<Record<string,
   return {
     'eventbridge-bus': {
       operations: operationsOf({ schema: busDefinition, ...inNamespace }, ({ BUSES }) => BUSES),
-      publish: async (request) => (await import('./publish.js')).publish(services, request),
-      preview: async (request, message) => (await import('./publish.js')).preview(services, request, message),
+      publish: async (request) => (await import('./publish.ts')).publish(services, request),
+      preview: async (request, message) => (await import('./publish.ts')).preview(services, request, message),
     },
     'eventbridge-rule': {
       operations: operationsOf(

@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../../kit/resources/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../../kit/resources/resource-kinds.ts';
 
 const protocolName = 'Amazon EventBridge';
 const FIXED = { ...ADVANCED, fixed: true };

@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../../core/errors.js';
+import { BrokerError } from '../../../../core/errors.ts';
 import {
   publishEach,
   rejectGroups,
@@ -6,16 +6,16 @@ import {
   type Destination,
   type PublishRequest,
   type PublishResult,
-} from '../../../kit/resources/resources.js';
-import { eventOf } from '../bus-writer.js';
-import { servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { archiveChannel } from '../../event-model/events/names.js';
-import type { IncomingEvent } from '../routing/router.js';
-import { channelOf } from '../../event-model/target-access.js';
-import { undeliverableReason } from '../../event-model/deliverable.js';
-import { destinationOf } from '../../event-model/target.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { EventsContext } from '../context.js';
+} from '../../../kit/resources/resources.ts';
+import { eventOf } from '../bus-writer.ts';
+import { servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import { archiveChannel } from '../../event-model/events/names.ts';
+import type { IncomingEvent } from '../routing/router.ts';
+import { channelOf } from '../../event-model/target-access.ts';
+import { undeliverableReason } from '../../event-model/deliverable.ts';
+import { destinationOf } from '../../event-model/target.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { EventsContext } from '../context.ts';
 
 function toIncomingEvent(
   services: AwsContext,

@@ -1,11 +1,11 @@
-import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { queueArn, topicArn } from '../../shared/names.js';
-import { functionArn } from '../../functions/function-arn.js';
-import { busArn, eventsArn } from '../../event-model/events/names.js';
-import type { RuleTarget } from '../../event-model/events/records.js';
-import { destinationOf } from '../../event-model/target.js';
-import type { DeclaredTarget } from '../../config/events-schema.js';
+import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { queueArn, topicArn } from '../../shared/names.ts';
+import { functionArn } from '../../functions/function-arn.ts';
+import { busArn, eventsArn } from '../../event-model/events/names.ts';
+import type { RuleTarget } from '../../event-model/events/records.ts';
+import { destinationOf } from '../../event-model/target.ts';
+import type { DeclaredTarget } from '../../config/events-schema.ts';
 
 const FIELD_OF_KIND = {
   queue: 'queue',

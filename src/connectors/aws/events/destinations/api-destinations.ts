@@ -1,28 +1,28 @@
-import type { RegistryEntry } from '../../../../core/registry/types.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import { keyOf } from '../../shared/namespaces.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { onDestination, TO_STORE_DESTINATION } from '../access.js';
-import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { ApiDestinationHttpMethodShape, ConnectionArnShape } from '../../models/gen/events.js';
-import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.js';
-import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.js';
-import { changing, ownEntries, sees } from '../operation.js';
-import { destinationRunAs } from '../../event-model/events/owners.js';
+import type { RegistryEntry } from '../../../../core/registry/types.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { onDestination, TO_STORE_DESTINATION } from '../access.ts';
+import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.ts';
+import { ApiDestinationHttpMethodShape, ConnectionArnShape } from '../../models/gen/events.ts';
+import { alreadyExists, invalid, limitExceeded, notFound } from '../../shared/events-errors.ts';
+import { destinationResource, eventsArn, readEventsArn } from '../../event-model/events/names.ts';
+import { changing, ownEntries, sees } from '../operation.ts';
+import { destinationRunAs } from '../../event-model/events/owners.ts';
 import {
   CONNECTION_KIND,
   DESTINATION_KIND,
   type ConnectionRecord,
   type DestinationRecord,
-} from '../../event-model/events/records.js';
-import { checkEndpoint } from './auth-parameters.js';
-import { connectionArn } from './connections.js';
-import { checkEndpointStrictly } from '../strict-checks.js';
-import type { AwsContext } from '../../shared/context.js';
-import { endpointRefusal } from '../../shared/webhook-rules.js';
+} from '../../event-model/events/records.ts';
+import { checkEndpoint } from './auth-parameters.ts';
+import { connectionArn } from './connections.ts';
+import { checkEndpointStrictly } from '../strict-checks.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { endpointRefusal } from '../../shared/webhook-rules.ts';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;

@@ -1,8 +1,8 @@
-import { listOf, optionalStructure, structureOf, type Input } from '../../shared/calls/input.js';
-import { checked, type Constraints } from '../constraints.js';
-import { ConnectionOAuthHttpMethodShape } from '../../models/gen/events.js';
-import { invalid } from '../../shared/events-errors.js';
-import type { AuthParameters, ConnectionHttpParameters } from '../../event-model/events/records.js';
+import { listOf, optionalStructure, structureOf, type Input } from '../../shared/calls/input.ts';
+import { checked, type Constraints } from '../constraints.ts';
+import { ConnectionOAuthHttpMethodShape } from '../../models/gen/events.ts';
+import { invalid } from '../../shared/events-errors.ts';
+import type { AuthParameters, ConnectionHttpParameters } from '../../event-model/events/records.ts';
 
 const TEXT = { min: 1, max: 512 };
 const SECRET = { ...TEXT, isSecret: true };

@@ -1,18 +1,18 @@
-import type { RegistryEntry } from '../../../../core/registry/types.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import type { AwsConfig } from '../../config/config.js';
-import { keyOf, namespaceOf } from '../../shared/namespaces.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { optionalStructure, optionalText } from '../../shared/calls/input.js';
-import { onConnection } from '../access.js';
-import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.js';
-import { alreadyExists, limitExceeded, notFound } from '../../shared/events-errors.js';
-import { connectionResource, eventsArn } from '../../event-model/events/names.js';
-import { changing, ownEntries, sees } from '../operation.js';
-import { CONNECTION_KIND, type ConnectionRecord } from '../../event-model/events/records.js';
-import { AUTHORIZATION_TYPE, readAuth, shownAuth } from './auth-parameters.js';
-import { checkEndpointStrictly } from '../strict-checks.js';
+import type { RegistryEntry } from '../../../../core/registry/types.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { optionalStructure, optionalText } from '../../shared/calls/input.ts';
+import { onConnection } from '../access.ts';
+import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.ts';
+import { alreadyExists, limitExceeded, notFound } from '../../shared/events-errors.ts';
+import { connectionResource, eventsArn } from '../../event-model/events/names.ts';
+import { changing, ownEntries, sees } from '../operation.ts';
+import { CONNECTION_KIND, type ConnectionRecord } from '../../event-model/events/records.ts';
+import { AUTHORIZATION_TYPE, readAuth, shownAuth } from './auth-parameters.ts';
+import { checkEndpointStrictly } from '../strict-checks.ts';
 
 const CONNECTIONS_MAX = 3_000;
 

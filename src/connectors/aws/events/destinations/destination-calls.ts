@@ -1,22 +1,22 @@
-import type { ServedBy } from '../../../../core/ports/services.js';
-import { DESTINATION_TURN } from '../services.js';
-import { realTime } from '../../../../base/clock.js';
-import { tryParseObject } from '../../../../base/json.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { pause } from '../../../kit/delivery/pause.js';
-import { OutgoingHttp, type PostOutcome } from '../../../../transport/outgoing/http-client.js';
+import type { ServedBy } from '../../../../core/ports/services.ts';
+import { DESTINATION_TURN } from '../services.ts';
+import { realTime } from '../../../../base/clock.ts';
+import { tryParseObject } from '../../../../base/json.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { pause } from '../../../kit/delivery/pause.ts';
+import { OutgoingHttp, type PostOutcome } from '../../../../transport/outgoing/http-client.ts';
 import {
   DESTINATION_KIND,
   type DestinationRecord,
   type OAuthParameters,
-} from '../../event-model/events/records.js';
-import { mayDeliver } from '../../targets/run-as.js';
-import { permanentFailure, type Attempt, type Failure } from '../../event-model/target.js';
-import { connectionOf } from './api-destinations.js';
-import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.js';
-import { reportCall, type Job } from '../../targets/job.js';
-import type { AwsContext } from '../../shared/context.js';
-import { abortedOutcome } from '../../../kit/delivery/outcome.js';
+} from '../../event-model/events/records.ts';
+import { mayDeliver } from '../../targets/run-as.ts';
+import { permanentFailure, type Attempt, type Failure } from '../../event-model/target.ts';
+import { connectionOf } from './api-destinations.ts';
+import { deliveryRequest, tokenRequest, type HttpRequest } from './http-request.ts';
+import { reportCall, type Job } from '../../targets/job.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { abortedOutcome } from '../../../kit/delivery/outcome.ts';
 
 /** AWS waits this long for a response. */
 const TIMEOUT_MS = 5_000;

@@ -1,14 +1,14 @@
 import { validateHeaderName, validateHeaderValue } from 'node:http';
-import { readBodyObject } from '../../../../base/body-json.js';
-import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import type { OutgoingPost } from '../../../../transport/outgoing/http-client.js';
+import { readBodyObject } from '../../../../base/body-json.ts';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.ts';
+import type { OutgoingPost } from '../../../../transport/outgoing/http-client.ts';
 import type {
   AuthParameters,
   DestinationRecord,
   HttpParameter,
   OAuthParameters,
-} from '../../event-model/events/records.js';
-import { permanentFailure, type Failure, type HandOver } from '../../event-model/target.js';
+} from '../../event-model/events/records.ts';
+import { permanentFailure, type Failure, type HandOver } from '../../event-model/target.ts';
 
 /** The headers that describe the connection and the framing, which no parameter may set. */
 const RESERVED_HEADERS = /^(host|connection|content-length|transfer-encoding|upgrade|expect|te|trailer)$/;

@@ -1,15 +1,15 @@
-import { optionalText } from '../../shared/calls/input.js';
-import { onBus } from '../access.js';
-import { busChanges, findBus, namedBusKey, readBusSettings } from '../buses.js';
-import { checked } from '../constraints.js';
-import { EventBusNameShape } from '../../models/gen/events.js';
-import { alreadyExists, invalid } from '../../shared/events-errors.js';
-import { busArn, busChannel } from '../../event-model/events/names.js';
-import { changing } from '../operation.js';
-import { BUS_KIND } from '../../event-model/events/records.js';
-import { readTags } from '../tags.js';
-import { checkNewBusStrictly, checkTagsStrictly } from '../strict-checks.js';
-import { untilSubscribed } from '../../../kit/resources/attach-subscriptions.js';
+import { optionalText } from '../../shared/calls/input.ts';
+import { onBus } from '../access.ts';
+import { busChanges, findBus, namedBusKey, readBusSettings } from '../buses.ts';
+import { checked } from '../constraints.ts';
+import { EventBusNameShape } from '../../models/gen/events.ts';
+import { alreadyExists, invalid } from '../../shared/events-errors.ts';
+import { busArn, busChannel } from '../../event-model/events/names.ts';
+import { changing } from '../operation.ts';
+import { BUS_KIND } from '../../event-model/events/records.ts';
+import { readTags } from '../tags.ts';
+import { checkNewBusStrictly, checkTagsStrictly } from '../strict-checks.ts';
+import { untilSubscribed } from '../../../kit/resources/attach-subscriptions.ts';
 
 /** CreateEventBus: creates the bus with the queue of its pending deliveries. */
 export const createEventBus = changing('CreateEventBus', onBus('manage', 'Name'), async (call) => {

@@ -1,13 +1,13 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { onBus } from '../access.js';
-import { findBus, namedBusKey } from '../buses.js';
-import { invalid } from '../../shared/events-errors.js';
-import { busChannel, isDefaultBus } from '../../event-model/events/names.js';
-import { changing } from '../operation.js';
-import { BUS_KIND, RULE_KIND } from '../../event-model/events/records.js';
-import { rulesOf } from '../rules.js';
-import { deliveryQueueRemoval } from '../../targets/delivery-queue.js';
-import { checkBusDeletionStrictly } from '../strict-checks.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { onBus } from '../access.ts';
+import { findBus, namedBusKey } from '../buses.ts';
+import { invalid } from '../../shared/events-errors.ts';
+import { busChannel, isDefaultBus } from '../../event-model/events/names.ts';
+import { changing } from '../operation.ts';
+import { BUS_KIND, RULE_KIND } from '../../event-model/events/records.ts';
+import { rulesOf } from '../rules.ts';
+import { deliveryQueueRemoval } from '../../targets/delivery-queue.ts';
+import { checkBusDeletionStrictly } from '../strict-checks.ts';
 
 /** DeleteEventBus: deletes the bus with its rules and its pending deliveries. Its archives stay. A missing bus is no error. */
 export const deleteEventBus = changing('DeleteEventBus', onBus('manage', 'Name'), async (call) => {

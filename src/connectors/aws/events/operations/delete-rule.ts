@@ -1,8 +1,8 @@
-import { toChangeRule } from '../access.js';
-import { invalid } from '../../shared/events-errors.js';
-import { changing } from '../operation.js';
-import { RULE_KIND } from '../../event-model/events/records.js';
-import { namedRuleKey, ruleToChange } from '../rules.js';
+import { toChangeRule } from '../access.ts';
+import { invalid } from '../../shared/events-errors.ts';
+import { changing } from '../operation.ts';
+import { RULE_KIND } from '../../event-model/events/records.ts';
+import { namedRuleKey, ruleToChange } from '../rules.ts';
 
 /** DeleteRule: a missing rule is no error. */
 export const deleteRule = changing('DeleteRule', toChangeRule('Name'), async (call) => {

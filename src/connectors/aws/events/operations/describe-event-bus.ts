@@ -1,6 +1,6 @@
-import { onBus } from '../access.js';
-import { namedBus, shownBus } from '../buses.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onBus } from '../access.ts';
+import { namedBus, shownBus } from '../buses.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const describeEventBus: ServiceOperation = {
   name: 'DescribeEventBus',

@@ -1,7 +1,7 @@
-import { namespaceOf } from '../../shared/namespaces.js';
-import { toDescribeRule } from '../access.js';
-import { namedRuleKey, ruleWithKey, shownRule } from '../rules.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import { toDescribeRule } from '../access.ts';
+import { namedRuleKey, ruleWithKey, shownRule } from '../rules.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const describeRule: ServiceOperation = {
   name: 'DescribeRule',

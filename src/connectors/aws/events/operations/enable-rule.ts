@@ -1,6 +1,6 @@
-import { toChangeRule } from '../access.js';
-import { changing } from '../operation.js';
-import { namedRuleKey, ruleToChange, scheduledAtOf, updateRule } from '../rules.js';
+import { toChangeRule } from '../access.ts';
+import { changing } from '../operation.ts';
+import { namedRuleKey, ruleToChange, scheduledAtOf, updateRule } from '../rules.ts';
 
 export const enableRule = changing('EnableRule', toChangeRule('Name'), async (call) => {
   const rule = ruleToChange(call, namedRuleKey(call, 'Name'));

@@ -1,10 +1,10 @@
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import { isOwnKey, keyOf } from '../../shared/namespaces.js';
-import { findBus, shownBus, type Bus } from '../buses.js';
-import { busChannel, DEFAULT_BUS, isDefaultBus } from '../../event-model/events/names.js';
-import { namePrefixOf, requestedPage, sees } from '../operation.js';
-import { BUS_KIND, type BusRecord } from '../../event-model/events/records.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import { isOwnKey, keyOf } from '../../shared/namespaces.ts';
+import { findBus, shownBus, type Bus } from '../buses.ts';
+import { busChannel, DEFAULT_BUS, isDefaultBus } from '../../event-model/events/names.ts';
+import { namePrefixOf, requestedPage, sees } from '../operation.ts';
+import { BUS_KIND, type BusRecord } from '../../event-model/events/records.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 /** ListEventBuses: the default bus comes first, whether or not anything is stored for it. */
 export const listEventBuses: ServiceOperation = {

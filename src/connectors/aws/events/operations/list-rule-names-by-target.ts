@@ -1,10 +1,10 @@
-import { onBus } from '../access.js';
-import { namedBus } from '../buses.js';
-import { ARN, checked } from '../constraints.js';
-import { partsOfRuleKey } from '../../event-model/events/names.js';
-import { requestedPage } from '../operation.js';
-import { isRuleListed, rulesOf } from '../rules.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onBus } from '../access.ts';
+import { namedBus } from '../buses.ts';
+import { ARN, checked } from '../constraints.ts';
+import { partsOfRuleKey } from '../../event-model/events/names.ts';
+import { requestedPage } from '../operation.ts';
+import { isRuleListed, rulesOf } from '../rules.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listRuleNamesByTarget: ServiceOperation = {
   name: 'ListRuleNamesByTarget',

@@ -1,8 +1,8 @@
-import { onBus } from '../access.js';
-import { namedBus } from '../buses.js';
-import { namePrefixOf, requestedPage } from '../operation.js';
-import { isRuleListed, rulesOf, shownRule } from '../rules.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onBus } from '../access.ts';
+import { namedBus } from '../buses.ts';
+import { namePrefixOf, requestedPage } from '../operation.ts';
+import { isRuleListed, rulesOf, shownRule } from '../rules.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listRules: ServiceOperation = {
   name: 'ListRules',

@@ -1,6 +1,6 @@
-import { onTags } from '../access.js';
-import { taggedResource } from '../tags.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onTags } from '../access.ts';
+import { taggedResource } from '../tags.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listTagsForResource: ServiceOperation = {
   name: 'ListTagsForResource',

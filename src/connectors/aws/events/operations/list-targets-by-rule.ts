@@ -1,7 +1,7 @@
-import { toDescribeRule } from '../access.js';
-import { requestedPage } from '../operation.js';
-import { namedRuleKey, ruleWithKey } from '../rules.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { toDescribeRule } from '../access.ts';
+import { requestedPage } from '../operation.ts';
+import { namedRuleKey, ruleWithKey } from '../rules.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listTargetsByRule: ServiceOperation = {
   name: 'ListTargetsByRule',

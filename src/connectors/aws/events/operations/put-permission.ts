@@ -1,11 +1,11 @@
-import { optionalStructure, optionalText } from '../../shared/calls/input.js';
-import { onBus } from '../access.js';
-import { namedBus, updateBus } from '../buses.js';
-import { checked } from '../constraints.js';
-import { PrincipalShape, StatementIdShape } from '../../models/gen/events.js';
-import { busArn } from '../../event-model/events/names.js';
-import { changing } from '../operation.js';
-import { checkedPolicy, policyWith, statementsOf } from '../policy.js';
+import { optionalStructure, optionalText } from '../../shared/calls/input.ts';
+import { onBus } from '../access.ts';
+import { namedBus, updateBus } from '../buses.ts';
+import { checked } from '../constraints.ts';
+import { PrincipalShape, StatementIdShape } from '../../models/gen/events.ts';
+import { busArn } from '../../event-model/events/names.ts';
+import { changing } from '../operation.ts';
+import { checkedPolicy, policyWith, statementsOf } from '../policy.ts';
 
 /** PutPermission: replaces the policy, or adds or replaces one of its statements. */
 export const putPermission = changing('PutPermission', onBus('manage'), async (call) => {

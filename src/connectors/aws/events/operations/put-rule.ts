@@ -1,19 +1,19 @@
-import { ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { creatorRegion } from '../../shared/namespaces.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { isRuleSchedule } from '../../event-model/timing/expression.js';
-import { toChangeRule } from '../access.js';
-import { busWithKey } from '../buses.js';
-import { ARN, checked, DESCRIPTION } from '../constraints.js';
-import { RuleStateShape, ScheduleExpressionShape } from '../../models/gen/events.js';
-import { invalid } from '../../shared/events-errors.js';
-import { isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.js';
-import { changing } from '../operation.js';
-import { checkPattern } from '../patterns/pattern.js';
-import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
-import { namedRuleKey, ruleCreation, ruleToChange, scheduledAtOf, updateRule } from '../rules.js';
-import { readTags } from '../tags.js';
-import { checkRuleStrictly, checkTagsStrictly } from '../strict-checks.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { creatorRegion } from '../../shared/namespaces.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { isRuleSchedule } from '../../event-model/timing/expression.ts';
+import { toChangeRule } from '../access.ts';
+import { busWithKey } from '../buses.ts';
+import { ARN, checked, DESCRIPTION } from '../constraints.ts';
+import { RuleStateShape, ScheduleExpressionShape } from '../../models/gen/events.ts';
+import { invalid } from '../../shared/events-errors.ts';
+import { isDefaultBus, partsOfRuleKey, ruleArn } from '../../event-model/events/names.ts';
+import { changing } from '../operation.ts';
+import { checkPattern } from '../patterns/pattern.ts';
+import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.ts';
+import { namedRuleKey, ruleCreation, ruleToChange, scheduledAtOf, updateRule } from '../rules.ts';
+import { readTags } from '../tags.ts';
+import { checkRuleStrictly, checkTagsStrictly } from '../strict-checks.ts';
 
 /** PutRule: creates a rule, or replaces all of it but its targets and tags. */
 export const putRule = changing('PutRule', toChangeRule('Name'), async (call) => {

@@ -1,7 +1,7 @@
-import { toChangeRule } from '../access.js';
-import { changing } from '../operation.js';
-import { readTargets, withTargets } from '../rule-targets.js';
-import { namedRuleKey, ruleToChange, storeTargets } from '../rules.js';
+import { toChangeRule } from '../access.ts';
+import { changing } from '../operation.ts';
+import { readTargets, withTargets } from '../rule-targets.ts';
+import { namedRuleKey, ruleToChange, storeTargets } from '../rules.ts';
 
 /** PutTargets: adds targets, and replaces those with the same id. It stores all of them or none. */
 export const putTargets = changing('PutTargets', toChangeRule('Rule', readTargets), async (call) => {

@@ -1,9 +1,9 @@
-import { onBus } from '../access.js';
-import { namedBus, updateBus } from '../buses.js';
-import { checked } from '../constraints.js';
-import { notFound } from '../../shared/events-errors.js';
-import { changing } from '../operation.js';
-import { policyWith, statementsOf } from '../policy.js';
+import { onBus } from '../access.ts';
+import { namedBus, updateBus } from '../buses.ts';
+import { checked } from '../constraints.ts';
+import { notFound } from '../../shared/events-errors.ts';
+import { changing } from '../operation.ts';
+import { policyWith, statementsOf } from '../policy.ts';
 
 export const removePermission = changing('RemovePermission', onBus('manage'), async (call) => {
   const bus = namedBus(call);

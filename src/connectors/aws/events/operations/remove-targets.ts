@@ -1,9 +1,9 @@
-import { textsOf } from '../../shared/calls/input.js';
-import { toChangeRule } from '../access.js';
-import { checked } from '../constraints.js';
-import { TargetIdListShape } from '../../models/gen/events.js';
-import { changing } from '../operation.js';
-import { namedRuleKey, ruleToChange, storeTargets, updateRule } from '../rules.js';
+import { textsOf } from '../../shared/calls/input.ts';
+import { toChangeRule } from '../access.ts';
+import { checked } from '../constraints.ts';
+import { TargetIdListShape } from '../../models/gen/events.ts';
+import { changing } from '../operation.ts';
+import { namedRuleKey, ruleToChange, storeTargets, updateRule } from '../rules.ts';
 
 /** RemoveTargets: an unknown id is no error. The events that wait for a removed target are still delivered. */
 export const removeTargets = changing('RemoveTargets', toChangeRule('Rule'), async (call) => {

@@ -1,7 +1,7 @@
-import { onTags } from '../access.js';
-import { changing } from '../operation.js';
-import { readTags, taggedResource } from '../tags.js';
-import { checkTagsStrictly } from '../strict-checks.js';
+import { onTags } from '../access.ts';
+import { changing } from '../operation.ts';
+import { readTags, taggedResource } from '../tags.ts';
+import { checkTagsStrictly } from '../strict-checks.ts';
 
 export const tagResource = changing('TagResource', onTags('manage'), (call) => {
   const resource = taggedResource(call);

@@ -1,14 +1,14 @@
-import { StepLimitError } from '../../../../base/step-budget.js';
-import { nothing } from '../../../kit/access/declarations.js';
-import { filterBudget } from '../../sns/filters/filter-values.js';
-import { checked } from '../constraints.js';
-import { invalid } from '../../shared/events-errors.js';
-import { compilePattern } from '../patterns/compile-pattern.js';
-import { EventFields } from '../patterns/event-fields.js';
-import { checkPattern, matches } from '../patterns/pattern.js';
-import { readEvent } from '../routing/event.js';
-import { checkPatternStrictly } from '../strict-checks.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { StepLimitError } from '../../../../base/step-budget.ts';
+import { nothing } from '../../../kit/access/declarations.ts';
+import { filterBudget } from '../../sns/filters/filter-values.ts';
+import { checked } from '../constraints.ts';
+import { invalid } from '../../shared/events-errors.ts';
+import { compilePattern } from '../patterns/compile-pattern.ts';
+import { EventFields } from '../patterns/event-fields.ts';
+import { checkPattern, matches } from '../patterns/pattern.ts';
+import { readEvent } from '../routing/event.ts';
+import { checkPatternStrictly } from '../strict-checks.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 const REQUIRED_FIELDS = ['account', 'source', 'time', 'region', 'detail-type'];
 

@@ -1,7 +1,7 @@
-import { textsOf } from '../../shared/calls/input.js';
-import { onTags } from '../access.js';
-import { changing } from '../operation.js';
-import { taggedResource } from '../tags.js';
+import { textsOf } from '../../shared/calls/input.ts';
+import { onTags } from '../access.ts';
+import { changing } from '../operation.ts';
+import { taggedResource } from '../tags.ts';
 
 export const untagResource = changing('UntagResource', onTags('manage'), (call) => {
   const resource = taggedResource(call);

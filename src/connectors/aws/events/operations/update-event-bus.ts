@@ -1,8 +1,8 @@
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { onBus } from '../access.js';
-import { namedBus, readBusSettings, updateBus } from '../buses.js';
-import { busArn } from '../../event-model/events/names.js';
-import { changing } from '../operation.js';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { onBus } from '../access.ts';
+import { namedBus, readBusSettings, updateBus } from '../buses.ts';
+import { busArn } from '../../event-model/events/names.ts';
+import { changing } from '../operation.ts';
 
 /** UpdateEventBus: changes the settings that it lists. */
 export const updateEventBus = changing('UpdateEventBus', onBus('manage', 'Name'), async (call) => {

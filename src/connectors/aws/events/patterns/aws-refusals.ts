@@ -1,6 +1,6 @@
-import { markedNumberOf, markLongNumbers } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { alternativesOf } from '../../sns/filters/filter-policy.js';
+import { markedNumberOf, markLongNumbers } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { alternativesOf } from '../../sns/filters/filter-policy.ts';
 
 const COMBINATIONS_MAX = 1_000;
 /** The names that no field inside `$or` may have. */

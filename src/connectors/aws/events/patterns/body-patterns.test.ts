@@ -1,7 +1,7 @@
 import { deflateSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { runAtOnce } from '../../../../base/slices.js';
-import { compileBodyPattern } from './body-patterns.js';
+import { runAtOnce } from '../../../../base/slices.ts';
+import { compileBodyPattern } from './body-patterns.ts';
 
 const ORDER = '{"city":"Köln","total":500}';
 const LARGE = `"items":[${'{"a":1},'.repeat(140_000)}0]`;

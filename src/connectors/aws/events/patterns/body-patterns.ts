@@ -1,14 +1,14 @@
-import { markedNumberOf } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { bufferOf } from '../../../../base/bytes.js';
-import { readFilteredBody } from '../../../kit/decoding/filtered-body.js';
-import { StepLimitError } from '../../../../base/step-budget.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { PatternCompiler } from '../../../kit/resources/route-endpoints.js';
-import { filterBudget } from '../../sns/filters/filter-values.js';
-import { compilePattern, type EventPattern } from './compile-pattern.js';
-import { EventFields } from './event-fields.js';
-import { checkPattern, explain, matches } from './pattern.js';
+import { markedNumberOf } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { readFilteredBody } from '../../../kit/decoding/filtered-body.ts';
+import { StepLimitError } from '../../../../base/step-budget.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { PatternCompiler } from '../../../kit/resources/route-endpoints.ts';
+import { filterBudget } from '../../sns/filters/filter-values.ts';
+import { compilePattern, type EventPattern } from './compile-pattern.ts';
+import { EventFields } from './event-fields.ts';
+import { checkPattern, explain, matches } from './pattern.ts';
 
 /** Event patterns for the body of any message. */
 export const compileBodyPattern: PatternCompiler = (text) => {

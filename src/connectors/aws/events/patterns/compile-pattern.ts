@@ -1,6 +1,6 @@
-import { markLongNumbers } from '../../../../base/exact-json.js';
-import { AttributeError } from '../../sns/attribute-error.js';
-import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.js';
+import { markLongNumbers } from '../../../../base/exact-json.ts';
+import { AttributeError } from '../../sns/attribute-error.ts';
+import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.ts';
 import {
   alternativesOf,
   compileCondition,
@@ -8,8 +8,8 @@ import {
   type Condition,
   type FilterPolicy,
   type Group,
-} from '../../sns/filters/filter-policy.js';
-import { compactJson, membersOf } from '../../shared/json-path.js';
+} from '../../sns/filters/filter-policy.ts';
+import { compactJson, membersOf } from '../../shared/json-path.ts';
 
 /** A compiled event pattern. As on AWS, a later condition on a field replaces an earlier one, unless they are alternatives. */
 export interface EventPattern extends FilterPolicy {

@@ -1,7 +1,7 @@
-import { markLongNumbers } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import type { StepBudget } from '../../../../base/step-budget.js';
-import type { Leaf } from '../../sns/filters/filter-rules.js';
+import { markLongNumbers } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import type { Leaf } from '../../sns/filters/filter-rules.ts';
 
 /** Steps to visit one value, or to look up one key. */
 const VISIT_STEPS = 3;

@@ -1,8 +1,8 @@
-import { isObject } from '../../../../base/json.js';
-import { isIpv6Address, type Condition } from '../../sns/filters/filter-policy.js';
-import type { Leaf } from '../../sns/filters/filter-rules.js';
-import type { EventPattern } from './compile-pattern.js';
-import type { EventFields } from './event-fields.js';
+import { isObject } from '../../../../base/json.ts';
+import { isIpv6Address, type Condition } from '../../sns/filters/filter-policy.ts';
+import type { Leaf } from '../../sns/filters/filter-rules.ts';
+import type { EventPattern } from './compile-pattern.ts';
+import type { EventFields } from './event-fields.ts';
 
 /** A value or a prefix, of which a field must have one for a condition to hold. */
 interface Key {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
-import { jsonAt, compactJson } from '../../shared/json-path.js';
-import { awsRefusalOf } from './aws-refusals.js';
-import { compilePattern } from './compile-pattern.js';
-import { EventFields } from './event-fields.js';
-import { PatternIndex } from './pattern-index.js';
-import { checkPattern, explain, matches } from './pattern.js';
+import { StepBudget, StepLimitError } from '../../../../base/step-budget.ts';
+import { jsonAt, compactJson } from '../../shared/json-path.ts';
+import { awsRefusalOf } from './aws-refusals.ts';
+import { compilePattern } from './compile-pattern.ts';
+import { EventFields } from './event-fields.ts';
+import { PatternIndex } from './pattern-index.ts';
+import { checkPattern, explain, matches } from './pattern.ts';
 
 const fieldsOf = (event: object, steps = 1e6) =>
   new EventFields(event, JSON.stringify(event), new StepBudget(steps));

@@ -1,11 +1,11 @@
-import type { StepBudget } from '../../../../base/step-budget.js';
-import { AttributeError } from '../../sns/attribute-error.js';
-import { mismatchOf, conditionHolds, type Condition, type Group } from '../../sns/filters/filter-policy.js';
-import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.js';
-import { AwsError } from '../../wire/error.js';
-import { EVENTS_ERRORS } from '../../shared/events-errors.js';
-import type { EventPattern } from './compile-pattern.js';
-import type { EventFields, Field, Position } from './event-fields.js';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import { AttributeError } from '../../sns/attribute-error.ts';
+import { mismatchOf, conditionHolds, type Condition, type Group } from '../../sns/filters/filter-policy.ts';
+import { checkFilterPolicy, EVENT_PATTERNS } from '../../sns/filters/filter-policy-check.ts';
+import { AwsError } from '../../wire/error.ts';
+import { EVENTS_ERRORS } from '../../shared/events-errors.ts';
+import type { EventPattern } from './compile-pattern.ts';
+import type { EventFields, Field, Position } from './event-fields.ts';
 
 export const PATTERN_CHARS_MAX = 4096;
 

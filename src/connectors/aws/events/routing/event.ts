@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
-import { holdParsed, readBodyObject, withoutByteOrderMark } from '../../../../base/body-json.js';
-import { isObject } from '../../../../base/json.js';
-import type { Tags } from '../../../../core/message.js';
-import { compactJson, jsonAt } from '../../shared/json-path.js';
-import type { AwsContext } from '../../shared/context.js';
+import { holdParsed, readBodyObject, withoutByteOrderMark } from '../../../../base/body-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import type { Tags } from '../../../../core/message.ts';
+import { compactJson, jsonAt } from '../../shared/json-path.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** The limit on the entries of one PutEvents together, and on an event that arrives in another way. */
 export const EVENT_BYTES_MAX = 1024 * 1024;

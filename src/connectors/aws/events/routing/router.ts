@@ -1,13 +1,13 @@
-import { runAtOnce, type Steps } from '../../../../base/slices.js';
-import type { DropReason } from '../../../../core/drop-reasons.js';
-import { StepLimitError, type StepBudget } from '../../../../base/step-budget.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { asSideCopy, NO_TAGS, type OutgoingMessage } from '../../../../core/message.js';
-import type { EventDetails } from '../../../../core/ports/observer.js';
-import { keysOf } from '../../../kit/refusals/nearest-name.js';
-import { configFor } from '../../shared/namespaces.js';
-import { filterBudget } from '../../sns/filters/filter-values.js';
+import { runAtOnce, type Steps } from '../../../../base/slices.ts';
+import type { DropReason } from '../../../../core/drop-reasons.ts';
+import { StepLimitError, type StepBudget } from '../../../../base/step-budget.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { asSideCopy, NO_TAGS, type OutgoingMessage } from '../../../../core/message.ts';
+import type { EventDetails } from '../../../../core/ports/observer.ts';
+import { keysOf } from '../../../kit/refusals/nearest-name.ts';
+import { configFor } from '../../shared/namespaces.ts';
+import { filterBudget } from '../../sns/filters/filter-values.ts';
 import {
   archiveChannel,
   busChannel,
@@ -15,17 +15,17 @@ import {
   partsOfRuleKey,
   ruleArn,
   ruleKey,
-} from '../../event-model/events/names.js';
-import { EventFields } from '../patterns/event-fields.js';
-import { BUS_KIND, RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
-import { handOver, handOverCopies, type HandOverOptions } from '../../targets/hand-over.js';
-import type { HandOver } from '../../event-model/target.js';
-import type { BusEvent } from './event.js';
-import { RuleSet, type Rule } from './rule-set.js';
-import { TargetInputs } from './target-input.js';
-import type { Copies } from '../../../kit/portable/writer.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
-import { UNKNOWN_HOST } from '../../../../core/access/resource.js';
+} from '../../event-model/events/names.ts';
+import { EventFields } from '../patterns/event-fields.ts';
+import { BUS_KIND, RULE_KIND, type RuleRecord } from '../../event-model/events/records.ts';
+import { handOver, handOverCopies, type HandOverOptions } from '../../targets/hand-over.ts';
+import type { HandOver } from '../../event-model/target.ts';
+import type { BusEvent } from './event.ts';
+import { RuleSet, type Rule } from './rule-set.ts';
+import { TargetInputs } from './target-input.ts';
+import type { Copies } from '../../../kit/portable/writer.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
+import { UNKNOWN_HOST } from '../../../../core/access/resource.ts';
 
 /** A trace keeps the text of an event up to this size, to explain its misses when asked. Those of a larger one are explained at once. */
 const KEPT_EVENT_CHARS_MAX = 8_192;

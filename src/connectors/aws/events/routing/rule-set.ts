@@ -1,18 +1,18 @@
-import { readBodyObject } from '../../../../base/body-json.js';
-import { StepLimitError } from '../../../../base/step-budget.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { MissedRoute, MissedRoutes } from '../../../../core/ports/observer.js';
-import type { RegistryEntry } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config/config.js';
-import { filterBudget } from '../../sns/filters/filter-values.js';
-import { partsOfRuleKey } from '../../event-model/events/names.js';
-import { compilePattern, type EventPattern } from '../patterns/compile-pattern.js';
-import { EventFields } from '../patterns/event-fields.js';
-import { PatternIndex } from '../patterns/pattern-index.js';
-import { explain, matches } from '../patterns/pattern.js';
-import type { RuleRecord } from '../../event-model/events/records.js';
-import { channelOf } from '../../event-model/target-access.js';
-import { destinationOf } from '../../event-model/target.js';
+import { readBodyObject } from '../../../../base/body-json.ts';
+import { StepLimitError } from '../../../../base/step-budget.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { MissedRoute, MissedRoutes } from '../../../../core/ports/observer.ts';
+import type { RegistryEntry } from '../../../../core/registry/types.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { filterBudget } from '../../sns/filters/filter-values.ts';
+import { partsOfRuleKey } from '../../event-model/events/names.ts';
+import { compilePattern, type EventPattern } from '../patterns/compile-pattern.ts';
+import { EventFields } from '../patterns/event-fields.ts';
+import { PatternIndex } from '../patterns/pattern-index.ts';
+import { explain, matches } from '../patterns/pattern.ts';
+import type { RuleRecord } from '../../event-model/events/records.ts';
+import { channelOf } from '../../event-model/target-access.ts';
+import { destinationOf } from '../../event-model/target.ts';
 
 /** The rules that the trace of one event explains singly. */
 const EXPLAINED_RULES_MAX = 20;

@@ -1,9 +1,9 @@
-import { readBodyJson } from '../../../../base/body-json.js';
-import type { StepBudget } from '../../../../base/step-budget.js';
-import type { RuleTarget } from '../../event-model/events/records.js';
-import { permanentFailure, type Failure, type TargetDescription } from '../../event-model/target.js';
-import { EVENT_BYTES_MAX, type BusEvent } from './event.js';
-import { isJsonPath, jsonAt } from '../../shared/json-path.js';
+import { readBodyJson } from '../../../../base/body-json.ts';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import type { RuleTarget } from '../../event-model/events/records.ts';
+import { permanentFailure, type Failure, type TargetDescription } from '../../event-model/target.ts';
+import { EVENT_BYTES_MAX, type BusEvent } from './event.ts';
+import { isJsonPath, jsonAt } from '../../shared/json-path.ts';
 
 /** A template may repeat an event, but not without bounds. */
 const PAYLOAD_CHARS_MAX = 2 * EVENT_BYTES_MAX;

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { checkNesting, ExpansionBudget } from '../../../../input/files/expansion.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import type { Environment } from '../../../../input/files/variables.js';
-import type { KeyPart, Member, Part, Substitution } from './syntax.js';
-import { syntaxError } from './tokens.js';
+import { checkNesting, ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import type { Environment } from '../../../../input/files/variables.ts';
+import type { KeyPart, Member, Part, Substitution } from './syntax.ts';
+import { syntaxError } from './tokens.ts';
 
 /** The cost of evaluating one part of a value, apart from copying what it refers to. */
 const PART_STEPS = 2;

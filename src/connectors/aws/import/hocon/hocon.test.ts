@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ContentError } from '../../../../input/files/problem.js';
-import { parseHocon } from './index.js';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { parseHocon } from './index.ts';
 
 const read = (text: string) => parseHocon({ path: 'a.conf', text }, { PORT: '7' }, () => undefined);
 

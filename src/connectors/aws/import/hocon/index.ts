@@ -1,11 +1,11 @@
 import { existsSync } from 'node:fs';
 import { dirname, extname, resolve } from 'node:path';
-import { ContentError, pastingError } from '../../../../input/files/problem.js';
-import { readTextFile } from '../../../../input/files/read-file.js';
-import type { Environment } from '../../../../input/files/variables.js';
-import type { ForeignFile } from '../../../kit/importer.js';
-import { evaluate, type Fields, type Source } from './evaluation.js';
-import { parseMembers, type Member } from './syntax.js';
+import { ContentError, pastingError } from '../../../../input/files/problem.ts';
+import { readTextFile } from '../../../../input/files/read-file.ts';
+import type { Environment } from '../../../../input/files/variables.ts';
+import type { ForeignFile } from '../../../kit/importer.ts';
+import { evaluate, type Fields, type Source } from './evaluation.ts';
+import { parseMembers, type Member } from './syntax.ts';
 
 const INCLUDES_MAX = 32;
 

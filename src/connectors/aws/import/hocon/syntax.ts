@@ -1,5 +1,5 @@
-import { checkNesting } from '../../../../input/files/expansion.js';
-import { syntaxError, Tokens } from './tokens.js';
+import { checkNesting } from '../../../../input/files/expansion.ts';
+import { syntaxError, Tokens } from './tokens.ts';
 
 export interface Substitution {
   readonly kind: 'substitution';

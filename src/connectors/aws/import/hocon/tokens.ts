@@ -1,4 +1,4 @@
-import { ContentError } from '../../../../input/files/problem.js';
+import { ContentError } from '../../../../input/files/problem.ts';
 
 export interface Token {
   /** Punctuation is its own kind, and `:` counts as `=`. */

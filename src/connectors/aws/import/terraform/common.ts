@@ -1,8 +1,8 @@
-import type { Table } from '../../../../input/schemas/read.js';
-import { orElse } from '../../../kit/not-known.js';
-import type { TerraformBlock, TerraformResource } from '../../../kit/terraform.js';
-import type { Plan } from '../plan.js';
-import { namedRegion, nameOf } from './computed.js';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { orElse } from '../../../kit/not-known.ts';
+import type { TerraformBlock, TerraformResource } from '../../../kit/terraform.ts';
+import type { Plan } from '../plan.ts';
+import { namedRegion, nameOf } from './computed.ts';
 
 /** The arguments that are known and not empty, under the names that `fields` gives them. */
 export function fieldsOf(block: TerraformBlock, fields: Readonly<Record<string, string>>): Table {

@@ -1,16 +1,16 @@
-import { tryJson } from '../../../../input/files/json.js';
-import { asText } from '../../../../input/files/scalars.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { filled, type ImportOptions } from '../../../kit/importer.js';
-import { notKnown, orElse } from '../../../kit/not-known.js';
+import { tryJson } from '../../../../input/files/json.ts';
+import { asText } from '../../../../input/files/scalars.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { filled, type ImportOptions } from '../../../kit/importer.ts';
+import { notKnown, orElse } from '../../../kit/not-known.ts';
 import type {
   ComputedAttribute,
   TerraformBlock,
   TerraformMapping,
   TerraformResource,
-} from '../../../kit/terraform.js';
-import { FIFO_SUFFIX } from '../../shared/names.js';
-import { DEFAULT_ACCOUNT, DEFAULT_REGION, environmentRegion } from '../intrinsics.js';
+} from '../../../kit/terraform.ts';
+import { FIFO_SUFFIX } from '../../shared/names.ts';
+import { DEFAULT_ACCOUNT, DEFAULT_REGION, environmentRegion } from '../intrinsics.ts';
 
 type Text = (resource: TerraformResource, options: ImportOptions) => string;
 

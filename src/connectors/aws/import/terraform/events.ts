@@ -1,9 +1,9 @@
-import { asBoolean } from '../../../../input/files/scalars.js';
-import { type Table, isTable } from '../../../../input/schemas/read.js';
-import type { TerraformBlock, TerraformProject, TerraformResource } from '../../../kit/terraform.js';
-import type { Plan } from '../plan.js';
-import type { Common } from './common.js';
-import { orUnknown } from '../../../kit/not-known.js';
+import { asBoolean } from '../../../../input/files/scalars.ts';
+import { type Table, isTable } from '../../../../input/schemas/read.ts';
+import type { TerraformBlock, TerraformProject, TerraformResource } from '../../../kit/terraform.ts';
+import type { Plan } from '../plan.ts';
+import type { Common } from './common.ts';
+import { orUnknown } from '../../../kit/not-known.ts';
 
 /** For each argument, the member of AWS's API. A nested block has members of its own, and `many` if it can be repeated. */
 interface Members {

@@ -1,14 +1,14 @@
-import { asBoolean, asNumber } from '../../../../input/files/scalars.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import { notKnown } from '../../../kit/not-known.js';
-import type { TerraformMapping, TerraformProject, TerraformResource } from '../../../kit/terraform.js';
-import { FIFO_SUFFIX } from '../../shared/names.js';
-import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../../config/triggers-schema.js';
-import { nameInArn, Plan, type Definition } from '../plan.js';
-import { COMPUTED } from './computed.js';
-import { addEvents, EVENT_TYPES } from './events.js';
-import { MODULES } from './modules.js';
-import { Common, fieldsOf } from './common.js';
+import { asBoolean, asNumber } from '../../../../input/files/scalars.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import { notKnown } from '../../../kit/not-known.ts';
+import type { TerraformMapping, TerraformProject, TerraformResource } from '../../../kit/terraform.ts';
+import { FIFO_SUFFIX } from '../../shared/names.ts';
+import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../../config/triggers-schema.ts';
+import { nameInArn, Plan, type Definition } from '../plan.ts';
+import { COMPUTED } from './computed.ts';
+import { addEvents, EVENT_TYPES } from './events.ts';
+import { MODULES } from './modules.ts';
+import { Common, fieldsOf } from './common.ts';
 
 const QUEUE_ATTRIBUTES = {
   delay_seconds: 'DelaySeconds',

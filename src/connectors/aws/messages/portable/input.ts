@@ -1,17 +1,17 @@
 // What SendMessage and Publish have in common.
 import { isAscii, isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../../../base/bytes.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { Tags } from '../../../../core/message.js';
-import { formatBytes, NO_BODY, type Attribute, type PortableMessage } from '../../../kit/portable/message.js';
-import { groupOfKey, type PortableWriter } from '../../../kit/portable/writer.js';
-import type { AdminMessage } from '../../../kit/resources/resources.js';
-import type { Input } from '../../shared/calls/input.js';
-import { ATTRIBUTES_MAX, isAttributeName } from '../../sqs/messages/message-attributes.js';
-import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag } from '../../sqs/messages/message-tags.js';
-import { decodeAttributes } from '../../wire/message-attributes.js';
-import { decodeOrigin } from '../../wire/origin.js';
-import { isLegalId, isLegalText } from '../../wire/text.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Tags } from '../../../../core/message.ts';
+import { formatBytes, NO_BODY, type Attribute, type PortableMessage } from '../../../kit/portable/message.ts';
+import { groupOfKey, type PortableWriter } from '../../../kit/portable/writer.ts';
+import type { AdminMessage } from '../../../kit/resources/resources.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { ATTRIBUTES_MAX, isAttributeName } from '../../sqs/messages/message-attributes.ts';
+import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag } from '../../sqs/messages/message-tags.ts';
+import { decodeAttributes } from '../../wire/message-attributes.ts';
+import { decodeOrigin } from '../../wire/origin.ts';
+import { isLegalId, isLegalText } from '../../wire/text.ts';
 
 /** SQS has no such type, but keeps a label behind any of its own. */
 export const BOOLEAN_TYPE = 'String.boolean';

@@ -1,13 +1,13 @@
-import { bufferOf } from '../../../../base/bytes.js';
-import type { PortableMessage } from '../../../kit/portable/message.js';
-import type { PortableWriter, WriterRequest } from '../../../kit/portable/writer.js';
-import { queueDoesNotExist } from '../../shared/errors.js';
-import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { checkMessage, prepareMessage } from '../../sqs/messages/outgoing-message.js';
-import { ENCODING_ATTRIBUTE } from '../../sqs/messages/sqs-view.js';
-import { decodeOrigin } from '../../wire/origin.js';
-import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import type { PortableMessage } from '../../../kit/portable/message.ts';
+import type { PortableWriter, WriterRequest } from '../../../kit/portable/writer.ts';
+import { queueDoesNotExist } from '../../shared/errors.ts';
+import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import { checkMessage, prepareMessage } from '../../sqs/messages/outgoing-message.ts';
+import { ENCODING_ATTRIBUTE } from '../../sqs/messages/sqs-view.ts';
+import { decodeOrigin } from '../../wire/origin.ts';
+import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from './input.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
 
 /** Makes the checks of SendMessage. */
 export function queueWriter(services: QueueContext, { resource, senderId }: WriterRequest): PortableWriter {

@@ -1,18 +1,18 @@
-import { readBodyObject } from '../../../../base/body-json.js';
+import { readBodyObject } from '../../../../base/body-json.ts';
 import {
   encodeKey,
   formatBytes,
   numberTypeOf,
   textAttributes,
   type Attribute,
-} from '../../../kit/portable/message.js';
-import type { PortableReader } from '../../../kit/resources/route-endpoints.js';
-import { isTable } from '../../../../input/schemas/read.js';
-import { groupOfChannel } from '../../shared/names.js';
-import { sqsViewOf } from '../../sqs/messages/sqs-view.js';
-import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.js';
-import { decodeOrigin } from '../../wire/origin.js';
-import { BOOLEAN_TYPE } from './input.js';
+} from '../../../kit/portable/message.ts';
+import type { PortableReader } from '../../../kit/resources/route-endpoints.ts';
+import { isTable } from '../../../../input/schemas/read.ts';
+import { groupOfChannel } from '../../shared/names.ts';
+import { sqsViewOf } from '../../sqs/messages/sqs-view.ts';
+import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.ts';
+import { decodeOrigin } from '../../wire/origin.ts';
+import { BOOLEAN_TYPE } from './input.ts';
 
 /** Reads the message of a queue, or the raw copy of a topic's. */
 export const readPortable: PortableReader = (message, { resource, channel }) => {

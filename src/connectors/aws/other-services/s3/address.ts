@@ -1,6 +1,6 @@
 import { unescape } from 'node:querystring';
-import type { RequestLine } from '../../shared/lazy-service.js';
-import { pathOf } from '../../wire/request.js';
+import type { RequestLine } from '../../shared/lazy-service.ts';
+import { pathOf } from '../../wire/request.ts';
 
 /** `bucket.s3.any.domain`, `bucket.s3-region.any.domain` and `bucket.s3`. */
 const BEFORE_S3 = /^(.+)\.s3(?:-[a-z0-9-]+)?(?:\.|$)/;

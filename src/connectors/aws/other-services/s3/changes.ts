@@ -1,10 +1,10 @@
 import { gunzipSync } from 'node:zlib';
 import type { XmlElement } from '@rgrove/parse-xml';
-import type { RequestLine } from '../../shared/lazy-service.js';
-import { OTHER_SERVICES_LIMITS } from '../limits.js';
-import type { Observed } from '../relay.js';
-import type { S3Address } from './address.js';
-import { childrenOf, rootOf, readChildText } from './xml.js';
+import type { RequestLine } from '../../shared/lazy-service.ts';
+import { OTHER_SERVICES_LIMITS } from '../limits.ts';
+import type { Observed } from '../relay.ts';
+import type { S3Address } from './address.ts';
+import { childrenOf, rootOf, readChildText } from './xml.ts';
 
 /** What happened to one object. */
 export interface ObjectChange {

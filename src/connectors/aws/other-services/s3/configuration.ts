@@ -1,5 +1,5 @@
 import type { XmlElement } from '@rgrove/parse-xml';
-import { OTHER_SERVICES_LIMITS } from '../limits.js';
+import { OTHER_SERVICES_LIMITS } from '../limits.ts';
 import {
   childrenOf,
   elements,
@@ -8,7 +8,7 @@ import {
   rootOf,
   S3Error,
   readChildText,
-} from './xml.js';
+} from './xml.ts';
 
 /** The registry kind of a bucket's `BucketRecord`, keyed by its name. As on AWS, all accounts and regions share the names. */
 export const BUCKET_KIND = 'aws.bucket-notifications';

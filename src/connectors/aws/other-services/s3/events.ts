@@ -1,5 +1,5 @@
-import type { ObjectChange } from './changes.js';
-import { encodedKey, type BucketRecord } from './configuration.js';
+import type { ObjectChange } from './changes.ts';
+import { encodedKey, type BucketRecord } from './configuration.ts';
 
 /** The request that caused events. */
 export interface Cause {

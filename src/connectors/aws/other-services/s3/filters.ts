@@ -1,8 +1,8 @@
-import type { AwsContext } from '../../shared/context.js';
-import type { ObjectChange } from './changes.js';
-import { encodedKey, type Destination } from './configuration.js';
-import { S3_POINTS } from './strict-points.js';
-import { S3Error } from './xml.js';
+import type { AwsContext } from '../../shared/context.ts';
+import type { ObjectChange } from './changes.ts';
+import { encodedKey, type Destination } from './configuration.ts';
+import { S3_POINTS } from './strict-points.ts';
+import { S3Error } from './xml.ts';
 
 /** The event types of a destination that are compared for overlaps, which bounds the work for each pair. S3 has fewer. */
 const EVENT_TYPES_MAX = 32;

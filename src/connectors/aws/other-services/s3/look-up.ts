@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
-import { signingKey } from '../../wire/signing-key.js';
-import type { Upstream } from '../upstream.js';
-import { encodeUriStrictly } from '../../../../base/percent.js';
+import { signingKey } from '../../wire/signing-key.ts';
+import type { Upstream } from '../upstream.ts';
+import { encodeUriStrictly } from '../../../../base/percent.ts';
 
 const ALGORITHM = 'AWS4-HMAC-SHA256';
 const EMPTY_HASH = hash('sha256', '', 'hex');

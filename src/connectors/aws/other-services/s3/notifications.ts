@@ -1,29 +1,29 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { Readable } from 'node:stream';
-import { realTime } from '../../../../base/clock.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { HeadRequest } from '../../../../transport/http/head-step.js';
-import { callerConfig } from '../../requests/caller-namespace.js';
-import { defaultRegion } from '../../shared/namespaces.js';
-import { REGION } from '../../config/namespace-schema.js';
-import { credentialOf } from '../../wire/request.js';
-import type { Observed, Observer } from '../relay.js';
-import { readDocument, type Upstream } from '../upstream.js';
-import { addressOf, type S3Address } from './address.js';
-import { changeReaderOf, type ChangeReader, type ObjectChange } from './changes.js';
+import { realTime } from '../../../../base/clock.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { HeadRequest } from '../../../../transport/http/head-step.ts';
+import { callerConfig } from '../../requests/caller-namespace.ts';
+import { defaultRegion } from '../../shared/namespaces.ts';
+import { REGION } from '../../config/namespace-schema.ts';
+import { credentialOf } from '../../wire/request.ts';
+import type { Observed, Observer } from '../relay.ts';
+import { readDocument, type Upstream } from '../upstream.ts';
+import { addressOf, type S3Address } from './address.ts';
+import { changeReaderOf, type ChangeReader, type ObjectChange } from './changes.ts';
 import {
   BUCKET_KIND,
   readConfiguration,
   unsentEvents,
   writeConfiguration,
   type BucketRecord,
-} from './configuration.js';
-import type { Cause, ObjectEvent } from './events.js';
-import { checkOverlaps, wants } from './filters.js';
-import { lookUp, type Signer } from './look-up.js';
-import { checkDestination, sendEvents, sendTestEvents } from './sending.js';
-import { elements, malformedXml, S3Error } from './xml.js';
-import type { DeliveryContext } from '../../deliveries/attempts.js';
+} from './configuration.ts';
+import type { Cause, ObjectEvent } from './events.ts';
+import { checkOverlaps, wants } from './filters.ts';
+import { lookUp, type Signer } from './look-up.ts';
+import { checkDestination, sendEvents, sendTestEvents } from './sending.ts';
+import { elements, malformedXml, S3Error } from './xml.ts';
+import type { DeliveryContext } from '../../deliveries/attempts.ts';
 
 /** A request that names a bucket. */
 export interface S3Request extends S3Address {

@@ -1,17 +1,17 @@
-import { handOver } from '../../targets/hand-over.js';
-import { destinationOf, type HandOver } from '../../event-model/target.js';
-import { refuseUnlessLenient } from '../../shared/lenience.js';
-import { BUCKET_EVENTS_CHANNEL, FIFO_SUFFIX } from '../../shared/names.js';
-import { configFor } from '../../shared/namespaces.js';
-import type { Destination } from './configuration.js';
-import { wants } from './filters.js';
-import { busEvent, eventMessage, testMessage, type Cause, type ObjectEvent } from './events.js';
-import { invalidArgument } from './xml.js';
-import { S3_POINTS } from './strict-points.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
-import type { EventsContext } from '../../events/context.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { DeliveryContext } from '../../deliveries/attempts.js';
+import { handOver } from '../../targets/hand-over.ts';
+import { destinationOf, type HandOver } from '../../event-model/target.ts';
+import { refuseUnlessLenient } from '../../shared/lenience.ts';
+import { BUCKET_EVENTS_CHANNEL, FIFO_SUFFIX } from '../../shared/names.ts';
+import { configFor } from '../../shared/namespaces.ts';
+import type { Destination } from './configuration.ts';
+import { wants } from './filters.ts';
+import { busEvent, eventMessage, testMessage, type Cause, type ObjectEvent } from './events.ts';
+import { invalidArgument } from './xml.ts';
+import { S3_POINTS } from './strict-points.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
+import type { EventsContext } from '../../events/context.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { DeliveryContext } from '../../deliveries/attempts.ts';
 
 /** Lambda keeps the event of an asynchronous invocation this long. */
 const EVENT_AGE_SECONDS_MAX = 6 * 60 * 60;

@@ -1,4 +1,4 @@
-import { strictPoints } from '../../../../core/strict/points.js';
+import { strictPoints } from '../../../../core/strict/points.ts';
 
 export const S3_POINTS = strictPoints('S3 notifications', {
   's3-destination-missing': {

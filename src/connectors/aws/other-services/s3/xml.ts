@@ -1,5 +1,5 @@
 import { parseXml, XmlElement } from '@rgrove/parse-xml';
-import { escapeXml } from '../../wire/xml.js';
+import { escapeXml } from '../../wire/xml.ts';
 
 /** An error in S3's terms. */
 export class S3Error extends Error {

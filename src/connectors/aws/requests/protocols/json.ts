@@ -1,15 +1,15 @@
-import { COMMON_ERRORS } from '../../shared/errors.js';
-import { SQS_OPERATIONS } from '../../sqs/operations/index.js';
-import { AwsError } from '../../wire/error.js';
-import { parseJsonInput, queryErrorHeader, writeJsonError } from '../../wire/json.js';
-import { jsonRequest } from '../../wire/request.js';
-import type { SendRequest } from '../refused-sends.js';
+import { COMMON_ERRORS } from '../../shared/errors.ts';
+import { SQS_OPERATIONS } from '../../sqs/operations/index.ts';
+import { AwsError } from '../../wire/error.ts';
+import { parseJsonInput, queryErrorHeader, writeJsonError } from '../../wire/json.ts';
+import { jsonRequest } from '../../wire/request.ts';
+import type { SendRequest } from '../refused-sends.ts';
 import {
   requestError,
   type Invocation,
   type ProtocolRequest,
   type RequestContext,
-} from './protocol-request.js';
+} from './protocol-request.ts';
 
 const JSON_TYPE = 'application/x-amz-json-1.0';
 

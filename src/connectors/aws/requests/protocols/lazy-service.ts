@@ -1,10 +1,10 @@
-import type { AwsConfig } from '../../config/config.js';
-import { callerConfig } from '../caller-namespace.js';
-import { replyServiceError, serviceError } from '../service-errors.js';
-import type { RunningService } from '../../shared/lazy-service.js';
-import type { Invocation, ProtocolRequest, RequestContext } from './protocol-request.js';
-import type { AddressedService } from '../lazy-services.js';
-import type { EndpointContext } from '../context.js';
+import type { AwsConfig } from '../../config/config.ts';
+import { callerConfig } from '../caller-namespace.ts';
+import { replyServiceError, serviceError } from '../service-errors.ts';
+import type { RunningService } from '../../shared/lazy-service.ts';
+import type { Invocation, ProtocolRequest, RequestContext } from './protocol-request.ts';
+import type { AddressedService } from '../lazy-services.ts';
+import type { EndpointContext } from '../context.ts';
 
 /** A request for a service that is loaded on first use, and that reads its requests itself. */
 export class LazyServiceRequest implements ProtocolRequest {

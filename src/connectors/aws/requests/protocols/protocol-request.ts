@@ -1,15 +1,15 @@
-import { AccessDenied } from '../../../../core/access/resource.js';
-import { accessError } from '../../shared/access/requirements.js';
-import type { Signers } from '../signers.js';
-import { COMMON_ERRORS, toAwsError, type Service } from '../../shared/errors.js';
-import { callerConfig } from '../caller-namespace.js';
-import type { Call, ServiceOperation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { JsonLimitError } from '../../wire/json.js';
-import type { Calls } from '../calls.js';
-import type { SendRequest } from '../refused-sends.js';
-import type { Exchange } from '../request-call.js';
-import type { EndpointContext } from '../context.js';
+import { AccessDenied } from '../../../../core/access/resource.ts';
+import { accessError } from '../../shared/access/requirements.ts';
+import type { Signers } from '../signers.ts';
+import { COMMON_ERRORS, toAwsError, type Service } from '../../shared/errors.ts';
+import { callerConfig } from '../caller-namespace.ts';
+import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { JsonLimitError } from '../../wire/json.ts';
+import type { Calls } from '../calls.ts';
+import type { SendRequest } from '../refused-sends.ts';
+import type { Exchange } from '../request-call.ts';
+import type { EndpointContext } from '../context.ts';
 
 export interface RequestContext {
   readonly services: EndpointContext;

@@ -1,19 +1,19 @@
-import { serviceToRefuse } from '../early-authentication.js';
-import { COMMON_ERRORS, missingParameter, type Service } from '../../shared/errors.js';
-import { AwsError } from '../../wire/error.js';
-import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../../wire/query-json.js';
-import { readQuery } from '../../wire/query.js';
-import { pathOf, queryRequest, type QueryRequest } from '../../wire/request.js';
-import { writeXmlAnswer, writeXmlError } from '../../wire/xml.js';
-import { findOperation, headOf } from '../query-operation.js';
-import type { SendRequest } from '../refused-sends.js';
-import { refuseIfUnserved } from '../unserved.js';
+import { serviceToRefuse } from '../early-authentication.ts';
+import { COMMON_ERRORS, missingParameter, type Service } from '../../shared/errors.ts';
+import { AwsError } from '../../wire/error.ts';
+import { acceptsJson, writeQueryJsonAnswer, writeQueryJsonError } from '../../wire/query-json.ts';
+import { readQuery } from '../../wire/query.ts';
+import { pathOf, queryRequest, type QueryRequest } from '../../wire/request.ts';
+import { writeXmlAnswer, writeXmlError } from '../../wire/xml.ts';
+import { findOperation, headOf } from '../query-operation.ts';
+import type { SendRequest } from '../refused-sends.ts';
+import { refuseIfUnserved } from '../unserved.ts';
 import {
   requestError,
   type Invocation,
   type ProtocolRequest,
   type RequestContext,
-} from './protocol-request.js';
+} from './protocol-request.ts';
 
 const NAMESPACE: Readonly<Record<Service, string>> = {
   sqs: 'http://queue.amazonaws.com/doc/2012-11-05/',

@@ -1,10 +1,10 @@
-import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { Table } from '../../../../input/schemas/read.js';
-import type { AwsConfig } from '../../config/config.js';
-import { destinationOf } from '../../event-model/target.js';
-import type { Namespace } from '../../config/namespace-schema.js';
-import type { ScheduleSettings, ScheduleTarget } from '../../event-model/scheduler/schedule-input.js';
-import type { ScheduleDefinition, TargetDefinition } from '../../config/scheduler-schema.js';
+import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.ts';
+import type { Table } from '../../../../input/schemas/read.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { destinationOf } from '../../event-model/target.ts';
+import type { Namespace } from '../../config/namespace-schema.ts';
+import type { ScheduleSettings, ScheduleTarget } from '../../event-model/scheduler/schedule-input.ts';
+import type { ScheduleDefinition, TargetDefinition } from '../../config/scheduler-schema.ts';
 
 /** The members of CreateSchedule or UpdateSchedule for a definition. What it leaves out stays as in `current`. */
 export function membersOf(

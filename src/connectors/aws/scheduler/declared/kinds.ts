@@ -1,4 +1,4 @@
-import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../../kit/resources/resource-kinds.js';
+import { ADVANCED, field, KEY_FIELD, type KindDescription } from '../../../kit/resources/resource-kinds.ts';
 
 const PROTOCOL_NAME = 'Amazon EventBridge Scheduler';
 const NAME = field('name', 'text', 'Up to 64 letters, digits, dots, hyphens and underscores.', KEY_FIELD);

@@ -1,25 +1,25 @@
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { Actor, ResourceOperations } from '../../../kit/resources/resources.js';
-import { keyOf, namespaceOf } from '../../shared/namespaces.js';
-import { servicesOfKey } from '../../shared/calls/in-process-call.js';
-import type { Input } from '../../shared/calls/input.js';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { Actor, ResourceOperations } from '../../../kit/resources/resources.ts';
+import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
+import { servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import type { Input } from '../../shared/calls/input.ts';
 import {
   DEFAULT_GROUP,
   groupArn,
   partsOfScheduleKey,
   scheduleKey,
-} from '../../event-model/scheduler/names.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import type { Scheduler } from '../scheduler.js';
-import { membersOf } from './definitions.js';
+} from '../../event-model/scheduler/names.ts';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import type { Scheduler } from '../scheduler.ts';
+import { membersOf } from './definitions.ts';
 import {
   groupDefinition,
   scheduleDefinition,
   type GroupDefinition,
   type ScheduleDefinition,
-} from '../../config/scheduler-schema.js';
-import { runServiceOperation } from '../../event-model/checked-calls.js';
-import type { AwsContext } from '../../shared/context.js';
+} from '../../config/scheduler-schema.ts';
+import { runServiceOperation } from '../../event-model/checked-calls.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 export interface SchedulerContext extends AwsContext {
   /** Loads Scheduler's code at the first call. */

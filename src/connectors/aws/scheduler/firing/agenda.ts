@@ -1,8 +1,8 @@
-import { DeadlineHeap } from '../../../../base/deadline-heap.js';
-import type { RegistryEntry } from '../../../../core/registry/types.js';
-import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import type { Timetable } from '../../event-model/timing/timetable.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
+import { DeadlineHeap } from '../../../../base/deadline-heap.ts';
+import type { RegistryEntry } from '../../../../core/registry/types.ts';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import type { Timetable } from '../../event-model/timing/timetable.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
 
 /** A kind of registry entry that the engine fires: schedules, or scheduled rules. */
 export interface Source {

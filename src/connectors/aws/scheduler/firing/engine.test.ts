@@ -1,17 +1,17 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { openAccess } from '../../../../../test/support/broker/access.js';
-import { ManualClock } from '../../../../base/clock.js';
-import { silentLog } from '../../../../base/log.js';
-import { MovableClock } from '../../../../base/movable-clock.js';
-import { nextTurn } from '../../../../base/turn.js';
-import { openBroker } from '../../../../core/broker.js';
-import { MemoryJournal } from '../../../../journal/memory/memory-journal.js';
-import { PROGRESS_KIND } from '../../event-model/scheduler/records.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { Source } from './agenda.js';
-import { Engine } from './engine.js';
-import { JUMP_OCCURRENCES_MAX } from './jumps.js';
-import { StrictMode } from '../../../../core/strict/strict-mode.js';
+import { openAccess } from '../../../../../test/support/broker/access.ts';
+import { ManualClock } from '../../../../base/clock.ts';
+import { silentLog } from '../../../../base/log.ts';
+import { MovableClock } from '../../../../base/movable-clock.ts';
+import { nextTurn } from '../../../../base/turn.ts';
+import { openBroker } from '../../../../core/broker.ts';
+import { MemoryJournal } from '../../../../journal/memory/memory-journal.ts';
+import { PROGRESS_KIND } from '../../event-model/scheduler/records.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { Source } from './agenda.ts';
+import { Engine } from './engine.ts';
+import { JUMP_OCCURRENCES_MAX } from './jumps.ts';
+import { StrictMode } from '../../../../core/strict/strict-mode.ts';
 
 const KIND = 'test.schedule';
 

@@ -1,16 +1,16 @@
-import { afterJump, realTime, type Timer } from '../../../../base/clock.js';
-import { inSlices } from '../../../../base/slices.js';
-import { nextTurn } from '../../../../base/turn.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { PausedRunAsUsers } from '../../../kit/delivery/run-as-user.js';
-import { firingTimeOf, lastTimeUpTo, type Timetable } from '../../event-model/timing/timetable.js';
-import { Agenda, idOf, type Item, type Occurrence, type Source } from './agenda.js';
-import { Jumps } from './jumps.js';
-import { SCHEDULER_POINTS } from '../../event-model/scheduler/strict-points.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { PartitionStore } from '../../../../core/ports/partition-state.js';
-import { Progress } from './progress.js';
-import type { AwsContext } from '../../shared/context.js';
+import { afterJump, realTime, type Timer } from '../../../../base/clock.ts';
+import { inSlices } from '../../../../base/slices.ts';
+import { nextTurn } from '../../../../base/turn.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { PausedRunAsUsers } from '../../../kit/delivery/run-as-user.ts';
+import { firingTimeOf, lastTimeUpTo, type Timetable } from '../../event-model/timing/timetable.ts';
+import { Agenda, idOf, type Item, type Occurrence, type Source } from './agenda.ts';
+import { Jumps } from './jumps.ts';
+import { SCHEDULER_POINTS } from '../../event-model/scheduler/strict-points.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { PartitionStore } from '../../../../core/ports/partition-state.ts';
+import { Progress } from './progress.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** The occurrences that are handed over, and the entries that are stored or removed, before the engine yields to other work. */
 const BATCH_MAX = 500;

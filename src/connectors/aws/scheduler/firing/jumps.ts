@@ -1,6 +1,6 @@
-import type { Clock } from '../../../../base/clock.js';
-import type { Log } from '../../../../base/log.js';
-import { DEFAULT_RETENTION_MS } from '../../targets/late-sends.js';
+import type { Clock } from '../../../../base/clock.ts';
+import type { Log } from '../../../../base/log.ts';
+import { DEFAULT_RETENTION_MS } from '../../targets/late-sends.ts';
 
 /** The occurrences that one jump fires singly. After them, each schedule fires once more, with its last time in the jump. */
 export const JUMP_OCCURRENCES_MAX = 10_000;

@@ -1,7 +1,7 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import type { PartitionStore, RecordChange } from '../../../../core/ports/partition-state.js';
-import { PROGRESS_KIND, type ProgressRecord } from '../../event-model/scheduler/records.js';
-import { idOf, type Agenda, type Source } from './agenda.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import type { PartitionStore, RecordChange } from '../../../../core/ports/partition-state.ts';
+import { PROGRESS_KIND, type ProgressRecord } from '../../event-model/scheduler/records.ts';
+import { idOf, type Agenda, type Source } from './agenda.ts';
 
 interface Unsaved {
   /** For the engine's own store. */

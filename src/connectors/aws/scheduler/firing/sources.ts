@@ -1,21 +1,21 @@
 import { hash } from 'node:crypto';
-import { NO_TAGS } from '../../../../core/message.js';
-import { isTable } from '../../../../input/schemas/read.js';
-import { ruleRunAs } from '../../event-model/events/owners.js';
-import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.js';
-import { handOver } from '../../targets/hand-over.js';
-import type { HandOver } from '../../event-model/target.js';
-import { configFor, namespaceOf } from '../../shared/namespaces.js';
-import { groupChannel, partsOfScheduleKey, scheduleArn } from '../../event-model/scheduler/names.js';
-import { scheduleRunAs } from '../../event-model/scheduler/owners.js';
-import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import { sendingsOf } from '../../event-model/scheduler/targets.js';
-import { timetableOfRule, timetableOfSchedule } from '../../event-model/timing/timetable.js';
-import type { Occurrence, Source } from './agenda.js';
-import { busChannel, partsOfRuleKey } from '../../event-model/events/names.js';
-import type { EventsContext } from '../../events/context.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
-import type { AwsContext } from '../../shared/context.js';
+import { NO_TAGS } from '../../../../core/message.ts';
+import { isTable } from '../../../../input/schemas/read.ts';
+import { ruleRunAs } from '../../event-model/events/owners.ts';
+import { RULE_KIND, type RuleRecord } from '../../event-model/events/records.ts';
+import { handOver } from '../../targets/hand-over.ts';
+import type { HandOver } from '../../event-model/target.ts';
+import { configFor, namespaceOf } from '../../shared/namespaces.ts';
+import { groupChannel, partsOfScheduleKey, scheduleArn } from '../../event-model/scheduler/names.ts';
+import { scheduleRunAs } from '../../event-model/scheduler/owners.ts';
+import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { sendingsOf } from '../../event-model/scheduler/targets.ts';
+import { timetableOfRule, timetableOfSchedule } from '../../event-model/timing/timetable.ts';
+import type { Occurrence, Source } from './agenda.ts';
+import { busChannel, partsOfRuleKey } from '../../event-model/events/names.ts';
+import type { EventsContext } from '../../events/context.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 const PLACEHOLDER = /<aws\.scheduler\.([a-z-]+)>/g;
 

@@ -1,12 +1,12 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { creatorRegion, keyOf } from '../../shared/namespaces.js';
-import { onGroup } from '../access.js';
-import { groupArn } from '../../event-model/scheduler/names.js';
-import { findGroup, GROUP_KIND, type GroupRecord } from '../../event-model/scheduler/records.js';
-import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
-import { withTags } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { creatorRegion, keyOf } from '../../shared/namespaces.ts';
+import { onGroup } from '../access.ts';
+import { groupArn } from '../../event-model/scheduler/names.ts';
+import { findGroup, GROUP_KIND, type GroupRecord } from '../../event-model/scheduler/records.ts';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.ts';
+import { withTags } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 /** AWS's limit for one account, here for the whole broker. */
 const GROUPS_MAX = 500;

@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { deliveryQueueCreation, hasDeliveryQueue } from '../../targets/delivery-queue.js';
-import { creatorRegion } from '../../shared/namespaces.js';
-import { TO_CREATE_SCHEDULE } from '../access.js';
-import { groupChannel, scheduleArn } from '../../event-model/scheduler/names.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import { readInput, scheduleNames } from '../../event-model/scheduler/schedule-input.js';
-import { locateSchedule, checkedSettings } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { deliveryQueueCreation, hasDeliveryQueue } from '../../targets/delivery-queue.ts';
+import { creatorRegion } from '../../shared/namespaces.ts';
+import { TO_CREATE_SCHEDULE } from '../access.ts';
+import { groupChannel, scheduleArn } from '../../event-model/scheduler/names.ts';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { readInput, scheduleNames } from '../../event-model/scheduler/schedule-input.ts';
+import { locateSchedule, checkedSettings } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 const SCHEDULES_MAX = 1_000_000;
 

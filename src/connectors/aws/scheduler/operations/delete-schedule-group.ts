@@ -1,16 +1,16 @@
-import { inSlices } from '../../../../base/slices.js';
-import { requireNeeds } from '../../../kit/access/declarations.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { deliveryQueueRemoval } from '../../targets/delivery-queue.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { TO_DELETE_GROUP } from '../access.js';
-import { invalid } from '../../event-model/scheduler/errors.js';
-import { DEFAULT_GROUP, groupChannel, scheduleKey } from '../../event-model/scheduler/names.js';
-import { ownedSchedule } from '../../event-model/scheduler/owners.js';
-import { GROUP_KIND, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
-import { requireGroup } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { inSlices } from '../../../../base/slices.ts';
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { deliveryQueueRemoval } from '../../targets/delivery-queue.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { TO_DELETE_GROUP } from '../access.ts';
+import { invalid } from '../../event-model/scheduler/errors.ts';
+import { DEFAULT_GROUP, groupChannel, scheduleKey } from '../../event-model/scheduler/names.ts';
+import { ownedSchedule } from '../../event-model/scheduler/owners.ts';
+import { GROUP_KIND, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.ts';
+import { requireGroup } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 const REMOVALS_PER_CHANGE = 1_000;
 

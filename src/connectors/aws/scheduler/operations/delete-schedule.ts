@@ -1,8 +1,8 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { onSchedule } from '../access.js';
-import { SCHEDULE_KIND } from '../../event-model/scheduler/records.js';
-import { requireSchedule } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { onSchedule } from '../access.ts';
+import { SCHEDULE_KIND } from '../../event-model/scheduler/records.ts';
+import { requireSchedule } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const deleteSchedule: ServiceOperation = {
   name: 'DeleteSchedule',

@@ -1,8 +1,8 @@
-import { keyOf } from '../../shared/namespaces.js';
-import { onGroup } from '../access.js';
-import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.js';
-import { groupSummary, requireGroup } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { keyOf } from '../../shared/namespaces.ts';
+import { onGroup } from '../access.ts';
+import { groupNames, readInput } from '../../event-model/scheduler/schedule-input.ts';
+import { groupSummary, requireGroup } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const getScheduleGroup: ServiceOperation = {
   name: 'GetScheduleGroup',

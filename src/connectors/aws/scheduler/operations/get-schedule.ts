@@ -1,6 +1,6 @@
-import { onSchedule } from '../access.js';
-import { requireSchedule, scheduleSummary } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onSchedule } from '../access.ts';
+import { requireSchedule, scheduleSummary } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const getSchedule: ServiceOperation = {
   name: 'GetSchedule',

@@ -1,15 +1,15 @@
-import { createSchedule } from './create-schedule.js';
-import { createScheduleGroup } from './create-schedule-group.js';
-import { deleteSchedule } from './delete-schedule.js';
-import { deleteScheduleGroup } from './delete-schedule-group.js';
-import { getSchedule } from './get-schedule.js';
-import { getScheduleGroup } from './get-schedule-group.js';
-import { listScheduleGroups } from './list-schedule-groups.js';
-import { listSchedules } from './list-schedules.js';
-import { listTagsForResource } from './list-tags-for-resource.js';
-import { tagResource } from './tag-resource.js';
-import { untagResource } from './untag-resource.js';
-import { updateSchedule } from './update-schedule.js';
+import { createSchedule } from './create-schedule.ts';
+import { createScheduleGroup } from './create-schedule-group.ts';
+import { deleteSchedule } from './delete-schedule.ts';
+import { deleteScheduleGroup } from './delete-schedule-group.ts';
+import { getSchedule } from './get-schedule.ts';
+import { getScheduleGroup } from './get-schedule-group.ts';
+import { listScheduleGroups } from './list-schedule-groups.ts';
+import { listSchedules } from './list-schedules.ts';
+import { listTagsForResource } from './list-tags-for-resource.ts';
+import { tagResource } from './tag-resource.ts';
+import { untagResource } from './untag-resource.ts';
+import { updateSchedule } from './update-schedule.ts';
 
 export const SCHEDULER_OPERATIONS = {
   CreateSchedule: createSchedule,

@@ -1,10 +1,10 @@
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import { isOwnKey, keyOf } from '../../shared/namespaces.js';
-import { DEFAULT_GROUP, groupChannel } from '../../event-model/scheduler/names.js';
-import { findGroup, GROUP_KIND } from '../../event-model/scheduler/records.js';
-import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.js';
-import { groupSummary, readPage } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import { isOwnKey, keyOf } from '../../shared/namespaces.ts';
+import { DEFAULT_GROUP, groupChannel } from '../../event-model/scheduler/names.ts';
+import { findGroup, GROUP_KIND } from '../../event-model/scheduler/records.ts';
+import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.ts';
+import { groupSummary, readPage } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listScheduleGroups: ServiceOperation = {
   name: 'ListScheduleGroups',

@@ -1,12 +1,12 @@
-import { isListed } from '../../shared/access/ownership.js';
-import { isOwnKey, keyOf } from '../../shared/namespaces.js';
-import { TO_LIST_SCHEDULES } from '../access.js';
-import { groupChannel, partsOfScheduleKey, scheduleKey } from '../../event-model/scheduler/names.js';
-import { ownedSchedule } from '../../event-model/scheduler/owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.js';
-import { readPage, requireGroup, scheduleSummary } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { isListed } from '../../shared/access/ownership.ts';
+import { isOwnKey, keyOf } from '../../shared/namespaces.ts';
+import { TO_LIST_SCHEDULES } from '../access.ts';
+import { groupChannel, partsOfScheduleKey, scheduleKey } from '../../event-model/scheduler/names.ts';
+import { ownedSchedule } from '../../event-model/scheduler/owners.ts';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { listFilters, readInput } from '../../event-model/scheduler/schedule-input.ts';
+import { readPage, requireGroup, scheduleSummary } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listSchedules: ServiceOperation = {
   name: 'ListSchedules',

@@ -1,6 +1,6 @@
-import { onGroup } from '../access.js';
-import { requireGroup, taggedGroup } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { onGroup } from '../access.ts';
+import { requireGroup, taggedGroup } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const listTagsForResource: ServiceOperation = {
   name: 'ListTagsForResource',

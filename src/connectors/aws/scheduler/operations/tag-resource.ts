@@ -1,8 +1,8 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { onGroup } from '../access.js';
-import { GROUP_KIND } from '../../event-model/scheduler/records.js';
-import { requireGroup, taggedGroup, withTags } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { onGroup } from '../access.ts';
+import { GROUP_KIND } from '../../event-model/scheduler/records.ts';
+import { requireGroup, taggedGroup, withTags } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const tagResource: ServiceOperation = {
   name: 'TagResource',

@@ -1,9 +1,9 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { textsOf } from '../../shared/calls/input.js';
-import { onGroup } from '../access.js';
-import { GROUP_KIND } from '../../event-model/scheduler/records.js';
-import { requireGroup, taggedGroup } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { textsOf } from '../../shared/calls/input.ts';
+import { onGroup } from '../access.ts';
+import { GROUP_KIND } from '../../event-model/scheduler/records.ts';
+import { requireGroup, taggedGroup } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 export const untagResource: ServiceOperation = {
   name: 'UntagResource',

@@ -1,12 +1,12 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { hasNewDestination } from '../../event-model/target-access.js';
-import { TO_UPDATE_SCHEDULE } from '../access.js';
-import { scheduleArn } from '../../event-model/scheduler/names.js';
-import { scheduleRunAs, scheduleTargets } from '../../event-model/scheduler/owners.js';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.js';
-import { checkedSettings, requireSchedule } from '../store.js';
-import type { ServiceOperation } from '../../shared/calls/operation.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { hasNewDestination } from '../../event-model/target-access.ts';
+import { TO_UPDATE_SCHEDULE } from '../access.ts';
+import { scheduleArn } from '../../event-model/scheduler/names.ts';
+import { scheduleRunAs, scheduleTargets } from '../../event-model/scheduler/owners.ts';
+import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { checkedSettings, requireSchedule } from '../store.ts';
+import type { ServiceOperation } from '../../shared/calls/operation.ts';
 
 /** Members that are left out return to their defaults. A schedule whose times stay the same keeps its rhythm. */
 export const updateSchedule: ServiceOperation = {

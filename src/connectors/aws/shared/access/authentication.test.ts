@@ -1,10 +1,10 @@
 import { createHmac, hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../base/clock.js';
-import { CredentialList } from '../../../kit/access/credential-list.js';
-import { Authentication } from './authentication.js';
-import { AwsError } from '../../wire/error.js';
-import type { SignedRequest } from '../../wire/sigv4.js';
+import { ManualClock } from '../../../../base/clock.ts';
+import { CredentialList } from '../../../kit/access/credential-list.ts';
+import { Authentication } from './authentication.ts';
+import { AwsError } from '../../wire/error.ts';
+import type { SignedRequest } from '../../wire/sigv4.ts';
 
 const NOW = Date.UTC(2026, 0, 2, 3, 4, 5);
 const SECRET = 'secret';

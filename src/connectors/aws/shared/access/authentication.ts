@@ -1,15 +1,15 @@
-import { realTime, type Clock } from '../../../../base/clock.js';
-import { COMMON_ERRORS } from '../errors.js';
-import { AwsError } from '../../wire/error.js';
-import { isSignedWith, readSignature, timeOf } from '../../wire/sigv4.js';
-import type { Signature, SignedHead, SignedRequest } from '../../wire/sigv4.js';
-import { signingKey } from '../../wire/signing-key.js';
-import type { SigningKey } from '../../wire/signing-key.js';
-import type { Origin } from '../../../../core/access/resource.js';
-import type { CredentialList } from '../../../kit/access/credential-list.js';
-import { Logins } from '../../../kit/access/logins.js';
-import type { Secret } from '../../../kit/access/secrets.js';
-import { NO_IDENTITY, type Identity } from '../../../kit/access/identity.js';
+import { realTime, type Clock } from '../../../../base/clock.ts';
+import { COMMON_ERRORS } from '../errors.ts';
+import { AwsError } from '../../wire/error.ts';
+import { isSignedWith, readSignature, timeOf } from '../../wire/sigv4.ts';
+import type { Signature, SignedHead, SignedRequest } from '../../wire/sigv4.ts';
+import { signingKey } from '../../wire/signing-key.ts';
+import type { SigningKey } from '../../wire/signing-key.ts';
+import type { Origin } from '../../../../core/access/resource.ts';
+import type { CredentialList } from '../../../kit/access/credential-list.ts';
+import { Logins } from '../../../kit/access/logins.ts';
+import type { Secret } from '../../../kit/access/secrets.ts';
+import { NO_IDENTITY, type Identity } from '../../../kit/access/identity.ts';
 
 /** How far a request's clock may be from ours. */
 const CLOCK_SKEW_MS = 15 * 60 * 1000;

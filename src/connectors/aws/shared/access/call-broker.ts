@@ -1,9 +1,9 @@
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import { ownBrokerOf } from '../../../../core/access/own-authority.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import { withMethods } from '../../../kit/access/with-methods.js';
-import { topicResource, topicUsedBy, type Asked } from './requirements.js';
-import type { AwsContext } from '../context.js';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import { ownBrokerOf } from '../../../../core/access/own-authority.ts';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { withMethods } from '../../../kit/access/with-methods.ts';
+import { topicResource, topicUsedBy, type Asked } from './requirements.ts';
+import type { AwsContext } from '../context.ts';
 
 /**
  * The broker for a call that has passed its operation's access check. An SNS operation changes records and internal queues that have no

@@ -1,5 +1,5 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { AwsContext } from '../context.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { AwsContext } from '../context.ts';
 
 /** Sets `isInternal` on a delivery queue that an earlier release created without it, so that clients cannot use the queue. */
 export async function markInternal(

@@ -1,8 +1,8 @@
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import { nameOf } from '../../../../core/access/principal.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { need, type Need, type Right } from '../../../kit/access/declarations.js';
-import { hasRight } from '../../../kit/delivery/run-as-user.js';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import { nameOf } from '../../../../core/access/principal.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { need, type Need, type Right } from '../../../kit/access/declarations.ts';
+import { hasRight } from '../../../kit/delivery/run-as-user.ts';
 
 /** A subscription, rule or schedule. It has no name in access rules, and may share its topic, bus or group with those of other users. */
 export interface Owned {

@@ -1,6 +1,6 @@
-import { globMatcher } from '../../../../base/glob.js';
-import { isObject } from '../../../../base/json.js';
-import { statementsOf, type PolicyJson } from './policy-statements.js';
+import { globMatcher } from '../../../../base/glob.ts';
+import { isObject } from '../../../../base/json.ts';
+import { statementsOf, type PolicyJson } from './policy-statements.ts';
 
 /** Undefined means that only AWS can tell. */
 type Verdict = boolean | undefined;

@@ -1,16 +1,16 @@
-import { tryParseObject } from '../../../../base/json.js';
-import type { AccessDenied } from '../../../../core/access/resource.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { need, nothing, type Need, type Right } from '../../../kit/access/declarations.js';
-import type { AwsConfig } from '../../config/config.js';
-import { ERROR_OF_KIND, type Service } from '../errors.js';
-import type { Input } from '../calls/input.js';
-import type { OperationAccess, Call } from '../calls/operation.js';
-import { queueArn, queueKeyOfArn, SQS_PREFIX, topicArn } from '../names.js';
-import { queueKeyOfUrl, type QueueLookup } from '../urls.js';
-import { keyOf, keyOfArn } from '../namespaces.js';
-import { AwsError } from '../../wire/error.js';
-import type { AwsContext } from '../context.js';
+import { tryParseObject } from '../../../../base/json.ts';
+import type { AccessDenied } from '../../../../core/access/resource.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { need, nothing, type Need, type Right } from '../../../kit/access/declarations.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { ERROR_OF_KIND, type Service } from '../errors.ts';
+import type { Input } from '../calls/input.ts';
+import type { OperationAccess, Call } from '../calls/operation.ts';
+import { queueArn, queueKeyOfArn, SQS_PREFIX, topicArn } from '../names.ts';
+import { queueKeyOfUrl, type QueueLookup } from '../urls.ts';
+import { keyOf, keyOfArn } from '../namespaces.ts';
+import { AwsError } from '../../wire/error.ts';
+import type { AwsContext } from '../context.ts';
 
 export const FILTERED_LIST: OperationAccess = {
   needs: nothing('It lists only what the caller may see.'),

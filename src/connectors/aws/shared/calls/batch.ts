@@ -1,6 +1,6 @@
-import { optionalText, listOf, structureOf, type Input } from './input.js';
-import { missingParameter } from '../errors.js';
-import { AwsError, type AwsErrorKind } from '../../wire/error.js';
+import { optionalText, listOf, structureOf, type Input } from './input.ts';
+import { missingParameter } from '../errors.ts';
+import { AwsError, type AwsErrorKind } from '../../wire/error.ts';
 
 export const BATCH_ENTRIES_MAX = 10;
 const ENTRY_ID = /^[A-Za-z0-9_-]{1,80}$/;

@@ -1,14 +1,14 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { authorize } from '../../../kit/access/declarations.js';
-import type { Actor } from '../../../kit/resources/resources.js';
-import { SNS_ERRORS, SQS_ERRORS } from '../errors.js';
-import { EVENTS_ERRORS } from '../events-errors.js';
-import type { Input } from './input.js';
-import type { Call, Operation, ServiceOperation } from './operation.js';
-import { AwsError } from '../../wire/error.js';
-import { configOfKey } from '../namespaces.js';
-import { brokerForCall } from '../access/call-broker.js';
-import type { AwsContext } from '../context.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { authorize } from '../../../kit/access/declarations.ts';
+import type { Actor } from '../../../kit/resources/resources.ts';
+import { SNS_ERRORS, SQS_ERRORS } from '../errors.ts';
+import { EVENTS_ERRORS } from '../events-errors.ts';
+import type { Input } from './input.ts';
+import type { Call, Operation, ServiceOperation } from './operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { configOfKey } from '../namespaces.ts';
+import { brokerForCall } from '../access/call-broker.ts';
+import type { AwsContext } from '../context.ts';
 
 /** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
 export function inProcessCall<C extends AwsContext>(services: C, senderId: string, input: Input): Call<C> {

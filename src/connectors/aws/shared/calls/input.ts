@@ -1,5 +1,5 @@
-import { COMMON_ERRORS, invalidParameterValue } from '../errors.js';
-import { AwsError } from '../../wire/error.js';
+import { COMMON_ERRORS, invalidParameterValue } from '../errors.ts';
+import { AwsError } from '../../wire/error.ts';
 
 /** A request's parameters, in the same structure for both protocols. Their types are not checked yet. */
 export type Input = Readonly<Record<string, unknown>>;

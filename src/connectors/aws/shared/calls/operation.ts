@@ -1,11 +1,11 @@
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import type { ConsumerConnection } from '../../../../core/ports/observer.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { Pieces } from '../../../../transport/http1/pieces.js';
-import type { Declaration } from '../../../kit/access/declarations.js';
-import type { Input } from './input.js';
-import type { StructureShape } from '../../wire/shape.js';
-import type { AwsContext } from '../context.js';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import type { ConsumerConnection } from '../../../../core/ports/observer.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import type { Pieces } from '../../../../transport/http1/pieces.ts';
+import type { Declaration } from '../../../kit/access/declarations.ts';
+import type { Input } from './input.ts';
+import type { StructureShape } from '../../wire/shape.ts';
+import type { AwsContext } from '../context.ts';
 
 /** One request, independent of its wire protocol. */
 export interface Call<C = AwsContext> {

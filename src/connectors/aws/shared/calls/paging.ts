@@ -1,4 +1,4 @@
-import { readPage, type Listing } from '../../../kit/resources/listing.js';
+import { readPage, type Listing } from '../../../kit/resources/listing.ts';
 
 /** One page of a sorted list. */
 export interface Page<T> {

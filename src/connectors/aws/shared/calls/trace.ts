@@ -1,4 +1,4 @@
-import type { Call } from './operation.js';
+import type { Call } from './operation.ts';
 
 const TRACE_CHARS_MAX = 1_024;
 

@@ -1,12 +1,12 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import type { LogSettings } from '../../../../core/log-types.js';
-import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
-import type { Change } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config/config.js';
-import { archiveChannel, ledgerChannel } from '../../shared/names.js';
-import { contentOf, webhookCopy } from '../webhooks/webhook-copy.js';
-import { AttributeError } from '../attribute-error.js';
-import type { Content } from '../publishing/publication.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import type { LogSettings } from '../../../../core/log-types.ts';
+import type { OutgoingMessage, StoredMessage } from '../../../../core/message.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { archiveChannel, ledgerChannel } from '../../shared/names.ts';
+import { contentOf, webhookCopy } from '../webhooks/webhook-copy.ts';
+import { AttributeError } from '../attribute-error.ts';
+import type { Content } from '../publishing/publication.ts';
 
 /** A FIFO topic's archive is a log of its published messages, kept for the days in its ArchivePolicy. */
 

@@ -1,5 +1,5 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeError } from '../attribute-error.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { AttributeError } from '../attribute-error.ts';
 
 /** `Pending`: not started. `Completed`: everything was replayed. `Failed`: the archive no longer exists. */
 export type ReplayStatus = 'Pending' | 'In progress' | 'Completed' | 'Failed';

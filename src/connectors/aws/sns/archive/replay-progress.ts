@@ -1,6 +1,6 @@
-import type { QueueSettings } from '../../../../core/queue-types.js';
-import type { Change } from '../../../../core/registry/types.js';
-import { ledgerChannel, replayChannel } from '../../shared/names.js';
+import type { QueueSettings } from '../../../../core/queue-types.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import { ledgerChannel, replayChannel } from '../../shared/names.ts';
 
 /** Settings of a replay's progress queue, whose only message is the latest replay cursor. */
 const PROGRESS_QUEUE: Partial<QueueSettings> = { maxLength: 1, overflow: 'drop-head' };

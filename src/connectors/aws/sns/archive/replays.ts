@@ -1,15 +1,15 @@
-import { Supervisor } from '../../../kit/delivery/supervisor.js';
-import type { RegistryIndex } from '../../../../core/registry/types.js';
-import { ReplayRun } from './replay-run.js';
-import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.js';
-import { isUnderWay } from './replay-policy.js';
-import type { AwsContext } from '../../shared/context.js';
-import { AwsError } from '../../wire/error.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import type { PublishContext } from '../publishing/context.js';
-import { ledgerChannel } from '../../shared/names.js';
-import { subscriptionRunAs } from '../subscriptions/owner.js';
+import { Supervisor } from '../../../kit/delivery/supervisor.ts';
+import type { RegistryIndex } from '../../../../core/registry/types.ts';
+import { ReplayRun } from './replay-run.ts';
+import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../topics/topic-registry.ts';
+import { isUnderWay } from './replay-policy.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { AwsError } from '../../wire/error.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import type { PublishContext } from '../publishing/context.ts';
+import { ledgerChannel } from '../../shared/names.ts';
+import { subscriptionRunAs } from '../subscriptions/owner.ts';
 
 /** The limit on concurrent replays. */
 const REPLAYS_MAX = 100;

@@ -1,5 +1,5 @@
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import type { Capture, Captures } from '../../../kit/resources/captures.js';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import type { Capture, Captures } from '../../../kit/resources/captures.ts';
 
 /** Beyond either limit, the oldest captures are forgotten. */
 const CAPTURES_MAX = 10_000;

@@ -1,18 +1,18 @@
-import { topicResource } from '../../shared/access/requirements.js';
-import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { attributeTexts } from '../../messages/event-views.js';
-import { topicArn } from '../../shared/names.js';
-import { configFor, keyOf, namespaceOf } from '../../shared/namespaces.js';
-import { handshakeOf, handshakeText } from '../webhooks/handshakes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { pushProblem, findEndpoint } from '../mobile-push/platform-registry.js';
-import type { Content } from '../publishing/publication.js';
-import { deliveredBytes, signatureFor } from '../publishing/queue-copy.js';
-import { isOptedOut, isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.js';
-import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
-import type { PublishContext } from '../publishing/context.js';
-import type { AwsContext } from '../../shared/context.js';
-import { AwsError } from '../../wire/error.js';
+import { topicResource } from '../../shared/access/requirements.ts';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { attributeTexts } from '../../messages/event-views.ts';
+import { topicArn } from '../../shared/names.ts';
+import { configFor, keyOf, namespaceOf } from '../../shared/namespaces.ts';
+import { handshakeOf, handshakeText } from '../webhooks/handshakes.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import { pushProblem, findEndpoint } from '../mobile-push/platform-registry.ts';
+import type { Content } from '../publishing/publication.ts';
+import { deliveredBytes, signatureFor } from '../publishing/queue-copy.ts';
+import { isOptedOut, isPhoneNumber, withoutSeparators } from '../sms/phone-numbers.ts';
+import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
+import type { PublishContext } from '../publishing/context.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { AwsError } from '../../wire/error.ts';
 
 /** A phone number, an e-mail address or a platform endpoint's ARN. */
 export type Recipient = Pick<SubscriptionRecord, 'protocol' | 'endpoint'>;

@@ -1,6 +1,6 @@
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { AwsError } from '../../wire/error.js';
-import type { TopicRegistry } from '../topics/topic-registry.js';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { AwsError } from '../../wire/error.ts';
+import type { TopicRegistry } from '../topics/topic-registry.ts';
 
 const TOPIC_POLICIES_MAX = 200;
 const ACCOUNT_POLICIES_MAX = 10_000;

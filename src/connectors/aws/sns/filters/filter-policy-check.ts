@@ -1,9 +1,9 @@
 import { isIP } from 'node:net';
-import { isJsonTooDeep } from '../../../../base/json-depth.js';
-import { isObject, tryParseJson } from '../../../../base/json.js';
-import { AttributeError } from '../attribute-error.js';
-import { alternativesOf, type FilterScope } from './filter-policy.js';
-import { wildcardParts } from './filter-rules.js';
+import { isJsonTooDeep } from '../../../../base/json-depth.ts';
+import { isObject, tryParseJson } from '../../../../base/json.ts';
+import { AttributeError } from '../attribute-error.ts';
+import { alternativesOf, type FilterScope } from './filter-policy.ts';
+import { wildcardParts } from './filter-rules.ts';
 
 const POLICY_BYTES_MAX = 262_144;
 const DEPTH_MAX = 100;

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { AttributeError } from '../attribute-error.js';
-import { checkFilterPolicy } from './filter-policy-check.js';
-import { compileFilter } from './filter-policy.js';
-import type { FilterScope } from './filter-policy.js';
-import { FilterValues } from './filter-values.js';
-import { flatten, reference, type Json } from '../../../../../test/support/core/filter-reference.js';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import { AttributeError } from '../attribute-error.ts';
+import { checkFilterPolicy } from './filter-policy-check.ts';
+import { compileFilter } from './filter-policy.ts';
+import type { FilterScope } from './filter-policy.ts';
+import { FilterValues } from './filter-values.ts';
+import { flatten, reference, type Json } from '../../../../../test/support/core/filter-reference.ts';
 
 function passes(
   policy: Json,

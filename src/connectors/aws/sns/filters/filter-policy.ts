@@ -1,8 +1,8 @@
 import { isIP } from 'node:net';
-import { markLongNumbers, unmarkNumbers } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { StepBudget } from '../../../../base/step-budget.js';
-import { compileRule, operandOf, type Leaf, type Test } from './filter-rules.js';
+import { markLongNumbers, unmarkNumbers } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { StepBudget } from '../../../../base/step-budget.ts';
+import { compileRule, operandOf, type Leaf, type Test } from './filter-rules.ts';
 
 /** Which part of a message a policy is about. */
 export type FilterScope = 'attributes' | 'body';

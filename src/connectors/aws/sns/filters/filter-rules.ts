@@ -1,8 +1,8 @@
 import { BlockList, isIP } from 'node:net';
-import { markedNumberOf } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import type { StepBudget } from '../../../../base/step-budget.js';
-import { textFinder } from '../../../../base/text-search.js';
+import { markedNumberOf } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import { textFinder } from '../../../../base/text-search.ts';
 
 /** A JSON scalar that a filter can match. A number that a float cannot hold is a string of `markLongNumbers`. */
 export type Leaf = string | number | boolean | null;

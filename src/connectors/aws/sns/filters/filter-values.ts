@@ -1,11 +1,11 @@
-import { holdParsed, readBodyJson, TooComplex, withoutByteOrderMark } from '../../../../base/body-json.js';
-import { markLongNumbers, numberOrMarked } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { mismatchOf, satisfies, type FilterPolicy } from './filter-policy.js';
-import { comparableLeaf, type Leaf } from './filter-rules.js';
+import { holdParsed, readBodyJson, TooComplex, withoutByteOrderMark } from '../../../../base/body-json.ts';
+import { markLongNumbers, numberOrMarked } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { StepBudget, StepLimitError } from '../../../../base/step-budget.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import { mismatchOf, satisfies, type FilterPolicy } from './filter-policy.ts';
+import { comparableLeaf, type Leaf } from './filter-rules.ts';
 
 /** Steps for all filter policies of a topic on one message: a base, and an allowance for each character of the message. */
 const STEPS_BASE = 300_000;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { AttributeError } from '../attribute-error.js';
-import { checkFilterPolicy } from './filter-policy-check.js';
-import { compileFilter } from './filter-policy.js';
-import { FilterValues } from './filter-values.js';
-import { readTopicPolicy } from '../topics/topic-policy.js';
+import { AttributeError } from '../attribute-error.ts';
+import { checkFilterPolicy } from './filter-policy-check.ts';
+import { compileFilter } from './filter-policy.ts';
+import { FilterValues } from './filter-values.ts';
+import { readTopicPolicy } from '../topics/topic-policy.ts';
 
 const deep = `${'['.repeat(15_000)}${']'.repeat(15_000)}`;
 

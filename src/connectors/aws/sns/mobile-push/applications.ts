@@ -1,13 +1,13 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
-import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onAccount } from '../access.js';
-import { requireCapturing } from '../capture/capture.js';
-import { registryPage } from '../paging.js';
-import { checkEntryCount } from '../topics/topic-limits.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.ts';
+import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onAccount } from '../access.ts';
+import { requireCapturing } from '../capture/capture.ts';
+import { registryPage } from '../paging.ts';
+import { checkEntryCount } from '../topics/topic-limits.ts';
 import {
   APPLICATION_KIND,
   applicationAt,
@@ -18,7 +18,7 @@ import {
   requiredAttributes,
   type Attributes,
   type PlatformEntry,
-} from './platform-registry.js';
+} from './platform-registry.ts';
 
 const NAME_CHARS_MAX = 256;
 const VALUE_CHARS_MAX = 2_048;

@@ -1,11 +1,11 @@
-import { ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, textMapOf, type Input } from '../../shared/calls/input.js';
-import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
-import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onAccount, onPlatformEndpoint } from '../access.js';
-import { registryPage } from '../paging.js';
-import { checkEntryCount } from '../topics/topic-limits.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, textMapOf, type Input } from '../../shared/calls/input.ts';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.ts';
+import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onAccount, onPlatformEndpoint } from '../access.ts';
+import { registryPage } from '../paging.ts';
+import { checkEntryCount } from '../topics/topic-limits.ts';
 import {
   applicationAt,
   BY_TOKEN,
@@ -17,7 +17,7 @@ import {
   requiredAttributes,
   type Attributes,
   type PlatformEntry,
-} from './platform-registry.js';
+} from './platform-registry.ts';
 
 const VALUE_BYTES_MAX = 2_048;
 const ATTRIBUTES: ReadonlySet<string> = new Set([

@@ -1,13 +1,13 @@
-import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import type { AwsConfig } from '../../config/config.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText, textMapOf, type Input } from '../../shared/calls/input.js';
-import { topicArn } from '../../shared/names.js';
-import { keyOfArn } from '../../shared/namespaces.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { resourceOf } from '../arn.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { optionalText, textMapOf, type Input } from '../../shared/calls/input.ts';
+import { topicArn } from '../../shared/names.ts';
+import { keyOfArn } from '../../shared/namespaces.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { resourceOf } from '../arn.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** Keys are the end of the ARN with `|` for `/`, which ends a namespace in a key: `app|{platform}|{name}`. */
 export const APPLICATION_KIND = 'aws.platform-application';

@@ -1,13 +1,13 @@
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, textsOf } from '../../shared/calls/input.js';
-import { topicArn } from '../../shared/names.js';
-import { operation } from '../../shared/calls/operation.js';
-import { memberList, scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { defaultTopicPolicy, withPermission } from '../topics/topic-policy.js';
-import { updateTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, textsOf } from '../../shared/calls/input.ts';
+import { topicArn } from '../../shared/names.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { memberList, scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { defaultTopicPolicy, withPermission } from '../topics/topic-policy.ts';
+import { updateTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** AddPermission: adds a statement to the topic's Policy, which is only stored and returned. */
 export const addPermission = operation<TopicContext>({

@@ -1,17 +1,17 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { nothing } from '../../../kit/access/declarations.js';
-import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import { deliveryChannel, topicArn } from '../../shared/names.js';
-import { keyOfArn } from '../../shared/namespaces.js';
-import { retriedOperation, type Call } from '../../shared/calls/operation.js';
-import type { AwsConfig } from '../../config/config.js';
-import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
-import { AwsError } from '../../wire/error.js';
-import { scalars } from '../../wire/shape.js';
-import type { SubscriptionRecord } from '../subscriptions/subscription.js';
-import { findToken, isTokenForm, type TokenRecord } from '../subscriptions/tokens.js';
-import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { nothing } from '../../../kit/access/declarations.ts';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import { deliveryChannel, topicArn } from '../../shared/names.ts';
+import { keyOfArn } from '../../shared/namespaces.ts';
+import { retriedOperation, type Call } from '../../shared/calls/operation.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.ts';
+import { AwsError } from '../../wire/error.ts';
+import { scalars } from '../../wire/shape.ts';
+import type { SubscriptionRecord } from '../subscriptions/subscription.ts';
+import { findToken, isTokenForm, type TokenRecord } from '../subscriptions/tokens.ts';
+import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.ts';
 
 /**
  * ConfirmSubscription: anyone with the token may confirm, signed or not, and repeating it succeeds. The token

@@ -1,17 +1,17 @@
-import { requireNeeds } from '../../../kit/access/declarations.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, textMapOf } from '../../shared/calls/input.js';
-import { isSameAttribute, topicArn } from '../../shared/names.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
-import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { TO_CREATE_TOPIC } from '../access.js';
-import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
-import { storeTopic } from '../topics/store-topic.js';
-import { readTags } from '../topics/tags.js';
-import { checkTopicName, readTopicAttributes } from '../topics/topic-attributes.js';
-import { checkTopicCount } from '../topics/topic-limits.js';
-import type { TopicRecord, TopicContext } from '../topics/topic-registry.js';
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, textMapOf } from '../../shared/calls/input.ts';
+import { isSameAttribute, topicArn } from '../../shared/names.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { retriedOperation } from '../../shared/calls/operation.ts';
+import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { TO_CREATE_TOPIC } from '../access.ts';
+import { readDataProtectionPolicy } from '../topics/data-protection-policy.ts';
+import { storeTopic } from '../topics/store-topic.ts';
+import { readTags } from '../topics/tags.ts';
+import { checkTopicName, readTopicAttributes } from '../topics/topic-attributes.ts';
+import { checkTopicCount } from '../topics/topic-limits.ts';
+import type { TopicRecord, TopicContext } from '../topics/topic-registry.ts';
 
 /** CreateTopic: repeating the same request returns the same ARN. */
 export const createTopic = retriedOperation<TopicContext>({

@@ -1,13 +1,13 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { deliveryChannel, ledgerChannel } from '../../shared/names.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { resourceKeyOf } from '../arn.js';
-import { replayChanges } from '../archive/replay-progress.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext } from '../topics/topic-registry.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { deliveryChannel, ledgerChannel } from '../../shared/names.ts';
+import { retriedOperation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { resourceKeyOf } from '../arn.ts';
+import { replayChanges } from '../archive/replay-progress.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext } from '../topics/topic-registry.ts';
 
 /**
  * DeleteTopic: atomically deletes the topic, its subscriptions and their pending deliveries. Deleting a

@@ -1,8 +1,8 @@
-import { operation } from '../../shared/calls/operation.js';
-import { scalars } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalars } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** GetDataProtectionPolicy: returns the stored policy, or '' if there is none. */
 export const getDataProtectionPolicy = operation<TopicContext>({

@@ -1,15 +1,15 @@
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { shownAttributes, topicArn } from '../../shared/names.js';
-import { namespaceOf } from '../../shared/namespaces.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { entryMap, scalar, structure } from '../../wire/shape.js';
-import { TO_DESCRIBE_SUBSCRIPTION } from '../access.js';
-import { subscriptionKeyOf } from '../arn.js';
-import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.js';
-import { isWebhook } from '../subscriptions/subscription.js';
-import { endpointFor } from '../subscriptions/subscription-shape.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { shownAttributes, topicArn } from '../../shared/names.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { entryMap, scalar, structure } from '../../wire/shape.ts';
+import { TO_DESCRIBE_SUBSCRIPTION } from '../access.ts';
+import { subscriptionKeyOf } from '../arn.ts';
+import { effectiveSubscriptionPolicy } from '../subscriptions/delivery-policy.ts';
+import { isWebhook } from '../subscriptions/subscription.ts';
+import { endpointFor } from '../subscriptions/subscription-shape.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 export const getSubscriptionAttributes = operation<TopicContext>({
   name: 'GetSubscriptionAttributes',

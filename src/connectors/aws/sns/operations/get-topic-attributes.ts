@@ -1,9 +1,9 @@
-import { operation } from '../../shared/calls/operation.js';
-import { entryMap, scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { topicAttributeAnswer } from '../topics/topic-attributes.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { entryMap, scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { topicAttributeAnswer } from '../topics/topic-attributes.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** GetTopicAttributes: SubscriptionsDeleted is always 0, because subscriptions are removed immediately. */
 export const getTopicAttributes = operation<TopicContext>({

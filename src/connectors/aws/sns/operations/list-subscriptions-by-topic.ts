@@ -1,12 +1,12 @@
-import { isListed } from '../../shared/access/ownership.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { snsPage } from '../paging.js';
-import { ownedSubscription } from '../subscriptions/owner.js';
-import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { isListed } from '../../shared/access/ownership.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { snsPage } from '../paging.ts';
+import { ownedSubscription } from '../subscriptions/owner.ts';
+import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** ListSubscriptionsByTopic: returns 100 subscriptions per page. */
 export const listSubscriptionsByTopic = operation<TopicContext>({

@@ -1,12 +1,12 @@
-import { isListed } from '../../shared/access/ownership.js';
-import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { snsPage } from '../paging.js';
-import { ownedSubscription } from '../subscriptions/owner.js';
-import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.js';
-import { isOwnKey } from '../../shared/namespaces.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { isListed } from '../../shared/access/ownership.ts';
+import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { snsPage } from '../paging.ts';
+import { ownedSubscription } from '../subscriptions/owner.ts';
+import { subscriptionItem, subscriptionList } from '../subscriptions/subscription-shape.ts';
+import { isOwnKey } from '../../shared/namespaces.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** ListSubscriptions: all of the account's subscriptions, 100 per page. */
 export const listSubscriptions = operation<TopicContext>({

@@ -1,8 +1,8 @@
-import { operation } from '../../shared/calls/operation.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { taggedTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { taggedTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** ListTagsForResource: the tags of a topic. */
 export const listTagsForResource = operation<TopicContext>({

@@ -1,10 +1,10 @@
-import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.js';
-import { topicArn } from '../../shared/names.js';
-import { isOwnKey, keyOf } from '../../shared/namespaces.js';
-import { operation } from '../../shared/calls/operation.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { snsPage } from '../paging.js';
-import { TOPIC_KIND } from '../topics/topic-registry.js';
+import { FILTERED_LIST, topicResource } from '../../shared/access/requirements.ts';
+import { topicArn } from '../../shared/names.ts';
+import { isOwnKey, keyOf } from '../../shared/namespaces.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { snsPage } from '../paging.ts';
+import { TOPIC_KIND } from '../topics/topic-registry.ts';
 
 /** ListTopics: sorted by name, 100 per page. */
 export const listTopics = operation({

@@ -1,17 +1,17 @@
-import { BATCH_ENTRIES_MAX, failedEntry } from '../../shared/calls/batch.js';
-import type { BatchEntry, FailedEntry } from '../../shared/calls/batch.js';
-import { toAwsError, missingParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { listOf, optionalText, structureOf } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { deliver, partialFaultOf, publishWithFaults } from '../publishing/fan-out.js';
-import { checkBatch, publicationFields, readPublication } from '../publishing/publication.js';
-import type { Publication } from '../publishing/publication.js';
-import type { PublishContext } from '../publishing/context.js';
+import { BATCH_ENTRIES_MAX, failedEntry } from '../../shared/calls/batch.ts';
+import type { BatchEntry, FailedEntry } from '../../shared/calls/batch.ts';
+import { toAwsError, missingParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { listOf, optionalText, structureOf } from '../../shared/calls/input.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { deliver, partialFaultOf, publishWithFaults } from '../publishing/fan-out.ts';
+import { checkBatch, publicationFields, readPublication } from '../publishing/publication.ts';
+import type { Publication } from '../publishing/publication.ts';
+import type { PublishContext } from '../publishing/context.ts';
 
 const ID_CHARS_MAX = 80;
 

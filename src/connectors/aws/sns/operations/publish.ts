@@ -1,18 +1,18 @@
-import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { operation, type Call } from '../../shared/calls/operation.js';
-import { scalar, scalars, structure } from '../../wire/shape.js';
-import { TO_PUBLISH } from '../access.js';
-import { topicOf } from '../arn.js';
-import { deliver, partialFaultOf, publishWithFaults } from '../publishing/fan-out.js';
-import { publicationFields, readPublication, textFor } from '../publishing/publication.js';
-import type { PublishContext } from '../publishing/context.js';
-import { AwsError } from '../../wire/error.js';
-import { findEndpoint, isEnabled } from '../mobile-push/platform-registry.js';
-import { reportPublished, reportTopicDrop } from '../publishing/publish-events.js';
-import { isPhoneNumber } from '../sms/phone-numbers.js';
-import { platformOfArn } from '../subscriptions/subscription.js';
-import { capture, recipientProblem, requireCapturing, type Recipient } from '../capture/capture.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation, type Call } from '../../shared/calls/operation.ts';
+import { scalar, scalars, structure } from '../../wire/shape.ts';
+import { TO_PUBLISH } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { deliver, partialFaultOf, publishWithFaults } from '../publishing/fan-out.ts';
+import { publicationFields, readPublication, textFor } from '../publishing/publication.ts';
+import type { PublishContext } from '../publishing/context.ts';
+import { AwsError } from '../../wire/error.ts';
+import { findEndpoint, isEnabled } from '../mobile-push/platform-registry.ts';
+import { reportPublished, reportTopicDrop } from '../publishing/publish-events.ts';
+import { isPhoneNumber } from '../sms/phone-numbers.ts';
+import { platformOfArn } from '../subscriptions/subscription.ts';
+import { capture, recipientProblem, requireCapturing, type Recipient } from '../capture/capture.ts';
 
 /** Publish: stores all copies, which share one MessageId, before responding. Needs no subscribers. */
 export const publish = operation<PublishContext>({

@@ -1,12 +1,12 @@
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalars } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { readDataProtectionPolicy } from '../topics/data-protection-policy.js';
-import { updateTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalars } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { readDataProtectionPolicy } from '../topics/data-protection-policy.ts';
+import { updateTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** PutDataProtectionPolicy: Polymq enforces none, so only `dev` stores one. An empty policy removes it. */
 export const putDataProtectionPolicy = operation<TopicContext>({

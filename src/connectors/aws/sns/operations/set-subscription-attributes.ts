@@ -1,18 +1,18 @@
-import { ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { TO_CHANGE_SUBSCRIPTION } from '../access.js';
-import { deadLetterArnOf, storedQueueKey } from '../subscriptions/subscription.js';
-import { retriedOperation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { scalars } from '../../wire/shape.js';
-import { subscriptionKeyOf } from '../arn.js';
-import { checkFilterCount } from '../filters/filter-limits.js';
-import { replayChanges } from '../archive/replay-progress.js';
-import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.js';
-import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.js';
-import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
-import { checkReplayLimit } from '../archive/replays.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { TO_CHANGE_SUBSCRIPTION } from '../access.ts';
+import { deadLetterArnOf, storedQueueKey } from '../subscriptions/subscription.ts';
+import { retriedOperation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { scalars } from '../../wire/shape.ts';
+import { subscriptionKeyOf } from '../arn.ts';
+import { checkFilterCount } from '../filters/filter-limits.ts';
+import { replayChanges } from '../archive/replay-progress.ts';
+import { withSubscriptionAttribute } from '../subscriptions/subscription-attributes.ts';
+import { SUBSCRIPTION_KIND, type TopicContext } from '../topics/topic-registry.ts';
+import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.ts';
+import { checkReplayLimit } from '../archive/replays.ts';
 
 /** SetSubscriptionAttributes: sets one attribute per call. An empty value removes it. */
 export const setSubscriptionAttributes = retriedOperation<TopicContext>({

@@ -1,12 +1,12 @@
-import { optionalText } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { topicOf } from '../arn.js';
-import { readTopicAttribute } from '../topics/topic-attributes.js';
-import { allowsLargeMessages, checkLargeMessageSubscriptions } from '../topics/topic-limits.js';
-import { updateTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { topicOf } from '../arn.ts';
+import { readTopicAttribute } from '../topics/topic-attributes.ts';
+import { allowsLargeMessages, checkLargeMessageSubscriptions } from '../topics/topic-limits.ts';
+import { updateTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** SetTopicAttributes: sets one attribute per call. An empty value removes it. */
 export const setTopicAttributes = operation<TopicContext>({

@@ -1,25 +1,25 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, textMapOf } from '../../shared/calls/input.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, textMapOf } from '../../shared/calls/input.ts';
 import {
   deliveryChannel,
   FIFO_SUFFIX,
   isSameAttribute,
   queueNameOfArn,
   topicArn,
-} from '../../shared/names.js';
-import { creatorRegion } from '../../shared/namespaces.js';
-import { retriedOperation, type Call } from '../../shared/calls/operation.js';
-import { functionNameOfArn, LAMBDA } from '../../functions/function-arn.js';
-import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.js';
-import { entryMap, scalar, structure } from '../../wire/shape.js';
-import { TO_SUBSCRIBE } from '../access.js';
-import { resourceKeyOf, topicOf } from '../arn.js';
-import { captureConfirmation, requireCapturing, checkRecipient } from '../capture/capture.js';
-import { checkFilterCount } from '../filters/filter-limits.js';
-import { replayChanges } from '../archive/replay-progress.js';
-import { newLinkToken, subscriptionRunAs } from '../subscriptions/owner.js';
+} from '../../shared/names.ts';
+import { creatorRegion } from '../../shared/namespaces.ts';
+import { retriedOperation, type Call } from '../../shared/calls/operation.ts';
+import { functionNameOfArn, LAMBDA } from '../../functions/function-arn.ts';
+import { DELIVERY_QUEUE } from '../webhooks/delivery-queue.ts';
+import { entryMap, scalar, structure } from '../../wire/shape.ts';
+import { TO_SUBSCRIBE } from '../access.ts';
+import { resourceKeyOf, topicOf } from '../arn.ts';
+import { captureConfirmation, requireCapturing, checkRecipient } from '../capture/capture.ts';
+import { checkFilterCount } from '../filters/filter-limits.ts';
+import { replayChanges } from '../archive/replay-progress.ts';
+import { newLinkToken, subscriptionRunAs } from '../subscriptions/owner.ts';
 import {
   deadLetterArnOf,
   isCaptured,
@@ -29,20 +29,20 @@ import {
   storedQueueKey,
   type Subscription,
   type SubscriptionRecord,
-} from '../subscriptions/subscription.js';
-import { readSubscriptionAttributes } from '../subscriptions/subscription-attributes.js';
-import { newToken, tokenChange } from '../subscriptions/tokens.js';
-import { impliedTopicOf } from '../topics/implied-topic.js';
+} from '../subscriptions/subscription.ts';
+import { readSubscriptionAttributes } from '../subscriptions/subscription-attributes.ts';
+import { newToken, tokenChange } from '../subscriptions/tokens.ts';
+import { impliedTopicOf } from '../topics/implied-topic.ts';
 import {
   allowsLargeMessages,
   checkLargeMessageSubscriptions,
   checkSubscriptionCount,
-} from '../topics/topic-limits.js';
-import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '../topics/topic-registry.js';
-import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.js';
-import type { SnsContext } from '../context.js';
-import { checkReplayLimit } from '../archive/replays.js';
-import { endpointRefusal } from '../../shared/webhook-rules.js';
+} from '../topics/topic-limits.ts';
+import { SUBSCRIPTION_KIND, TOPIC_KIND, type TopicContext, type Topic } from '../topics/topic-registry.ts';
+import { checkSubscriptionStrictly } from '../subscriptions/strict-checks.ts';
+import type { SnsContext } from '../context.ts';
+import { checkReplayLimit } from '../archive/replays.ts';
+import { endpointRefusal } from '../../shared/webhook-rules.ts';
 
 const ENDPOINT_CHARS_MAX = 2_048;
 const PENDING = 'pending confirmation';

@@ -1,9 +1,9 @@
-import { operation } from '../../shared/calls/operation.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { checkTagCount, readTags } from '../topics/tags.js';
-import { taggedTopic, updateTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { checkTagCount, readTags } from '../topics/tags.ts';
+import { taggedTopic, updateTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** TagResource: adds tags to a topic and overwrites the values of existing keys. */
 export const tagResource = operation<TopicContext>({

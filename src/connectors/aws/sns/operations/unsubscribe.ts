@@ -1,19 +1,19 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { topicResource } from '../../shared/access/requirements.js';
-import { deliveryChannel } from '../../shared/names.js';
-import { isFromAwsClient } from '../../shared/lenience.js';
-import { retriedOperation, type Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { scalars } from '../../wire/shape.js';
-import { isUnsubscribeLink, TO_UNSUBSCRIBE } from '../access.js';
-import { subscriptionKeyOf } from '../arn.js';
-import { replayChanges } from '../archive/replay-progress.js';
-import { isPosted, isWebhook } from '../subscriptions/subscription.js';
-import { newToken, tokenChange } from '../subscriptions/tokens.js';
-import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
-import { SNS_POINTS } from '../strict-points.js';
-import type { SnsContext } from '../context.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { topicResource } from '../../shared/access/requirements.ts';
+import { deliveryChannel } from '../../shared/names.ts';
+import { isFromAwsClient } from '../../shared/lenience.ts';
+import { retriedOperation, type Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { scalars } from '../../wire/shape.ts';
+import { isUnsubscribeLink, TO_UNSUBSCRIBE } from '../access.ts';
+import { subscriptionKeyOf } from '../arn.ts';
+import { replayChanges } from '../archive/replay-progress.ts';
+import { isPosted, isWebhook } from '../subscriptions/subscription.ts';
+import { newToken, tokenChange } from '../subscriptions/tokens.ts';
+import { SUBSCRIPTION_KIND } from '../topics/topic-registry.ts';
+import { SNS_POINTS } from '../strict-points.ts';
+import type { SnsContext } from '../context.ts';
 
 /**
  * Unsubscribe: may be unsigned, like the link in a notification, unless AuthenticateOnUnsubscribe is set. An

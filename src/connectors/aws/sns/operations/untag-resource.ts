@@ -1,9 +1,9 @@
-import { textsOf } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { memberList, scalar, structure } from '../../wire/shape.js';
-import { onTopic } from '../access.js';
-import { taggedTopic, updateTopic } from '../topics/update-topic.js';
-import type { TopicContext } from '../topics/topic-registry.js';
+import { textsOf } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { memberList, scalar, structure } from '../../wire/shape.ts';
+import { onTopic } from '../access.ts';
+import { taggedTopic, updateTopic } from '../topics/update-topic.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
 
 /** UntagResource: ignores unknown keys. */
 export const untagResource = operation<TopicContext>({

@@ -1,18 +1,18 @@
-import type { ServedBy } from '../../../../core/ports/services.js';
-import { ADMIN_PUBLISH, type AdminBatch } from './services.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { requireNeeds } from '../../../kit/access/declarations.js';
-import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.js';
-import { BATCH_ENTRIES_MAX } from '../../shared/calls/batch.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import type { Input } from '../../shared/calls/input.js';
-import { ledgerChannel, topicArn } from '../../shared/names.js';
-import { TO_PUBLISH } from '../access.js';
-import { deliver } from './fan-out.js';
-import { readPublication, type Publication } from './publication.js';
-import { publishInput } from './publish-input.js';
-import type { Topic } from '../topics/topic-registry.js';
-import type { PublishContext } from './context.js';
+import type { ServedBy } from '../../../../core/ports/services.ts';
+import { ADMIN_PUBLISH, type AdminBatch } from './services.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import type { PublishRequest, PublishResult } from '../../../kit/resources/resources.ts';
+import { BATCH_ENTRIES_MAX } from '../../shared/calls/batch.ts';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { ledgerChannel, topicArn } from '../../shared/names.ts';
+import { TO_PUBLISH } from '../access.ts';
+import { deliver } from './fan-out.ts';
+import { readPublication, type Publication } from './publication.ts';
+import { publishInput } from './publish-input.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import type { PublishContext } from './context.ts';
 
 /** Publishes the admin API's messages to SNS topics, through the same checks and fan-out as Publish. */
 export class AdminPublisher {

@@ -1,6 +1,6 @@
-import { isPlainJson } from '../../wire/json-text.js';
-import type { Content } from './publication.js';
-import { isLegalText } from '../../wire/text.js';
+import { isPlainJson } from '../../wire/json-text.ts';
+import type { Content } from './publication.ts';
+import { isLegalText } from '../../wire/text.ts';
 
 /** The text of a message in UTF-8. */
 export interface ContentBytes {

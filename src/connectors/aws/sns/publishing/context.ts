@@ -1,7 +1,7 @@
-import type { CaptureStore } from '../capture/capture-store.js';
-import type { TopicContext } from '../topics/topic-registry.js';
-import type { Signing } from '../webhooks/signing.js';
-import type { PublishGates } from './publish-gates.js';
+import type { CaptureStore } from '../capture/capture-store.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
+import type { Signing } from '../webhooks/signing.ts';
+import type { PublishGates } from './publish-gates.ts';
 
 /** Plain counters, read at scrape time. */
 export interface FanOutCounters {

@@ -1,32 +1,32 @@
 // Decides what each subscription gets of a publication, and builds those messages.
-import { runAtOnce, type Steps } from '../../../../base/slices.js';
-import type { Drop } from '../../../../core/drop-reasons.js';
-import type { OutgoingMessage } from '../../../../core/message.js';
-import { endpointName } from '../../../../transport/outgoing/post-events.js';
-import { deliveryChannel, topicArn } from '../../shared/names.js';
-import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
-import { webhookCopy } from '../webhooks/webhook-copy.js';
-import { md5Hex } from '../../wire/md5.js';
-import { attributeSize } from '../../wire/message-attributes.js';
-import { recipientProblem, type CapturedCopy } from '../capture/capture.js';
-import { contentBytes, isLegalForSqs } from './content-bytes.js';
-import { textFor, type Content, type Publication } from './publication.js';
+import { runAtOnce, type Steps } from '../../../../base/slices.ts';
+import type { Drop } from '../../../../core/drop-reasons.ts';
+import type { OutgoingMessage } from '../../../../core/message.ts';
+import { endpointName } from '../../../../transport/outgoing/post-events.ts';
+import { deliveryChannel, topicArn } from '../../shared/names.ts';
+import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.ts';
+import { webhookCopy } from '../webhooks/webhook-copy.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { attributeSize } from '../../wire/message-attributes.ts';
+import { recipientProblem, type CapturedCopy } from '../capture/capture.ts';
+import { contentBytes, isLegalForSqs } from './content-bytes.ts';
+import { textFor, type Content, type Publication } from './publication.ts';
 import {
   provenanceOf,
   reportCopyDrop,
   reportMissed,
   reportPublished,
   reportTopicDrop,
-} from './publish-events.js';
-import { deliveredBytes, queueCopy, signatureFor, type QueueDraft } from './queue-copy.js';
-import type { Subscription } from '../subscriptions/subscription.js';
-import type { Topic } from '../topics/topic-registry.js';
-import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
-import { topicResource } from '../../shared/access/requirements.js';
-import { SNS_POINTS } from '../strict-points.js';
-import { senderRefusal } from '../../sqs/queues/sender-policy.js';
-import type { PublishContext } from './context.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
+} from './publish-events.ts';
+import { deliveredBytes, queueCopy, signatureFor, type QueueDraft } from './queue-copy.ts';
+import type { Subscription } from '../subscriptions/subscription.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { topicResource } from '../../shared/access/requirements.ts';
+import { SNS_POINTS } from '../strict-points.ts';
+import { senderRefusal } from '../../sqs/queues/sender-policy.ts';
+import type { PublishContext } from './context.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
 
 export const COPIES_PER_STEP = 8;
 

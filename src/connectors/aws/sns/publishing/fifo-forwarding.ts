@@ -1,16 +1,16 @@
 // Only the leader of a FIFO topic's ledger can number its messages. Routes and targets that run elsewhere send theirs to it.
-import { BrokerError } from '../../../../core/errors.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { ledgerChannel } from '../../shared/names.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { FilterValues } from '../filters/filter-values.js';
-import type { Topic } from '../topics/topic-registry.js';
-import { deliver, type Published } from './fan-out.js';
-import type { Publication } from './publication.js';
-import type { PublishContext } from './context.js';
-import type { ServedBy } from '../../../../core/ports/services.js';
-import { FIFO_PUBLISH, type SentPublication } from './services.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { ledgerChannel } from '../../shared/names.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import { FilterValues } from '../filters/filter-values.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import { deliver, type Published } from './fan-out.ts';
+import type { Publication } from './publication.ts';
+import type { PublishContext } from './context.ts';
+import type { ServedBy } from '../../../../core/ports/services.ts';
+import { FIFO_PUBLISH, type SentPublication } from './services.ts';
 
 /** The context of background work that publishes to topics. */
 export interface ForwardingContext extends PublishContext {

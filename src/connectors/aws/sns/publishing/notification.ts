@@ -1,8 +1,8 @@
-import { jsonString } from '../../wire/json.js';
-import { escapeJson } from '../../wire/json-text.js';
-import { contentBytes } from './content-bytes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import type { Content } from './publication.js';
+import { jsonString } from '../../wire/json.ts';
+import { escapeJson } from '../../wire/json-text.ts';
+import { contentBytes } from './content-bytes.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import type { Content } from './publication.ts';
 
 /** A signature and where its certificate is. */
 export interface Signed {

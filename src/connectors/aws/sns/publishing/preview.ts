@@ -1,16 +1,16 @@
-import { MessageEvents } from '../../../../core/ports/observer.js';
-import { endpointName } from '../../../../transport/outgoing/post-events.js';
-import { requireNeeds } from '../../../kit/access/declarations.js';
-import type { Destination, Preview } from '../../../kit/resources/resources.js';
-import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { ledgerChannel, queueChannel, topicArn } from '../../shared/names.js';
-import { TO_PUBLISH } from '../access.js';
-import type { Topic } from '../topics/topic-registry.js';
-import { plannedFor } from './copies.js';
-import { readPublication, type Publication } from './publication.js';
-import { publishInput } from './publish-input.js';
-import type { PublishContext } from './context.js';
-import type { AwsContext } from '../../shared/context.js';
+import { MessageEvents } from '../../../../core/ports/observer.ts';
+import { endpointName } from '../../../../transport/outgoing/post-events.ts';
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import type { Destination, Preview } from '../../../kit/resources/resources.ts';
+import { brokerErrorOf, inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import { ledgerChannel, queueChannel, topicArn } from '../../shared/names.ts';
+import { TO_PUBLISH } from '../access.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import { plannedFor } from './copies.ts';
+import { readPublication, type Publication } from './publication.ts';
+import { publishInput } from './publish-input.ts';
+import type { PublishContext } from './context.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** Runs the validation and fan-out of Publish without storing, counting or tracing anything. */
 export function previewPublish(all: PublishContext): Preview {

@@ -1,17 +1,17 @@
-import { readBodyObject } from '../../../../base/body-json.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { contentDedupId } from '../../sqs/messages/outgoing-message.js';
-import { traceOf } from '../../shared/calls/trace.js';
-import { attributeSize, type MessageAttribute } from '../../wire/message-attributes.js';
-import { entryMap, scalar, scalars } from '../../wire/shape.js';
-import { isLegalId } from '../../wire/text.js';
-import { FilterValues } from '../filters/filter-values.js';
-import { readSnsAttributes } from './message-attributes.js';
-import type { Topic } from '../topics/topic-registry.js';
-import { compactJson, membersOf } from '../../shared/json-path.js';
-import { SNS_POINTS } from '../strict-points.js';
+import { readBodyObject } from '../../../../base/body-json.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { contentDedupId } from '../../sqs/messages/outgoing-message.ts';
+import { traceOf } from '../../shared/calls/trace.ts';
+import { attributeSize, type MessageAttribute } from '../../wire/message-attributes.ts';
+import { entryMap, scalar, scalars } from '../../wire/shape.ts';
+import { isLegalId } from '../../wire/text.ts';
+import { FilterValues } from '../filters/filter-values.ts';
+import { readSnsAttributes } from './message-attributes.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import { compactJson, membersOf } from '../../shared/json-path.ts';
+import { SNS_POINTS } from '../strict-points.ts';
 
 const SUBJECT_CHARS_MAX = 100;
 // eslint-disable-next-line no-control-regex -- control characters are what a subject may not hold

@@ -1,18 +1,18 @@
-import type { Drop } from '../../../../core/drop-reasons.js';
-import type { Provenance } from '../../../../core/message.js';
+import type { Drop } from '../../../../core/drop-reasons.ts';
+import type { Provenance } from '../../../../core/message.ts';
 import {
   newEvent,
   type DropEvent,
   type EventDetails,
   type EventDraft,
-} from '../../../../core/ports/observer.js';
-import { endpointName } from '../../../../transport/outgoing/post-events.js';
-import { topicResource } from '../../shared/access/requirements.js';
-import { attributeTexts, detailsOf } from '../../messages/event-views.js';
-import { queueChannel } from '../../shared/names.js';
-import type { Subscription } from '../subscriptions/subscription.js';
-import type { Content, Publication } from './publication.js';
-import type { AwsContext } from '../../shared/context.js';
+} from '../../../../core/ports/observer.ts';
+import { endpointName } from '../../../../transport/outgoing/post-events.ts';
+import { topicResource } from '../../shared/access/requirements.ts';
+import { attributeTexts, detailsOf } from '../../messages/event-views.ts';
+import { queueChannel } from '../../shared/names.ts';
+import type { Subscription } from '../subscriptions/subscription.ts';
+import type { Content, Publication } from './publication.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /* The events of an SNS publish. Those of a subscription are reported on its topic, with the endpoint as the consumer. */
 

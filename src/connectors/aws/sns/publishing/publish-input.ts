@@ -1,12 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import { invalidArgument } from '../../../../core/errors.js';
-import type { Tags } from '../../../../core/message.js';
-import { attributeTags } from '../../../kit/portable/message.js';
-import type { AdminMessage } from '../../../kit/resources/resources.js';
-import { attributesInput, decodeBody, groupIdOf } from '../../messages/portable/input.js';
-import type { Input } from '../../shared/calls/input.js';
-import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
-import type { Topic } from '../topics/topic-registry.js';
+import { invalidArgument } from '../../../../core/errors.ts';
+import type { Tags } from '../../../../core/message.ts';
+import { attributeTags } from '../../../kit/portable/message.ts';
+import type { AdminMessage } from '../../../kit/resources/resources.ts';
+import { attributesInput, decodeBody, groupIdOf } from '../../messages/portable/input.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.ts';
+import type { Topic } from '../topics/topic-registry.ts';
 
 /** Converts an admin API message to Publish parameters. Throws `invalid-argument` if that is impossible. */
 export function publishInput(topic: Topic, message: AdminMessage): Input {

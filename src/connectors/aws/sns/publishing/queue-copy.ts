@@ -1,20 +1,20 @@
-import { asSideCopy, type OutgoingMessage, type Tags } from '../../../../core/message.js';
-import { deliveryChannel, queueChannel, topicArn } from '../../shared/names.js';
-import { configFor } from '../../shared/namespaces.js';
-import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.js';
-import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.js';
-import { placeOf } from '../../sqs/messages/outgoing-message.js';
-import type { Queue, QueueContext } from '../../sqs/queues/queue-registry.js';
-import { md5Hex } from '../../wire/md5.js';
-import { encodeAttributes } from '../../wire/message-attributes.js';
-import { encodeOrigin } from '../../wire/origin.js';
-import { contentBytes } from './content-bytes.js';
-import { notificationBytes, notificationToSign, unsubscribeField, type Signed } from './notification.js';
-import { provenanceOf } from './publish-events.js';
-import type { Content } from './publication.js';
-import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
-import type { PublishContext } from './context.js';
-import type { AwsContext } from '../../shared/context.js';
+import { asSideCopy, type OutgoingMessage, type Tags } from '../../../../core/message.ts';
+import { deliveryChannel, queueChannel, topicArn } from '../../shared/names.ts';
+import { configFor } from '../../shared/namespaces.ts';
+import { ATTRIBUTES_MAX } from '../../sqs/messages/message-attributes.ts';
+import { SYSTEM_TAGS } from '../../sqs/messages/message-tags.ts';
+import { placeOf } from '../../sqs/messages/outgoing-message.ts';
+import type { Queue, QueueContext } from '../../sqs/queues/queue-registry.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { encodeAttributes } from '../../wire/message-attributes.ts';
+import { encodeOrigin } from '../../wire/origin.ts';
+import { contentBytes } from './content-bytes.ts';
+import { notificationBytes, notificationToSign, unsubscribeField, type Signed } from './notification.ts';
+import { provenanceOf } from './publish-events.ts';
+import type { Content } from './publication.ts';
+import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
+import type { PublishContext } from './context.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** The attribute that marks a replayed message in raw delivery. */
 const REPLAYED = { name: 'Replayed', dataType: 'String', value: 'true' } as const;

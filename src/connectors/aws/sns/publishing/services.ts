@@ -1,9 +1,9 @@
 // The leader of a FIFO topic's ledger decides the topic's order and detects its duplicates, so other nodes send it their publishes.
-import { json } from '../../../../core/ports/service-codecs.js';
-import { declareService, type Call } from '../../../../core/ports/services.js';
-import type { Input } from '../../shared/calls/input.js';
-import type { Published } from './fan-out.js';
-import type { Publication } from './publication.js';
+import { json } from '../../../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../../../core/ports/services.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import type { Published } from './fan-out.ts';
+import type { Publication } from './publication.ts';
 
 /** Publish parameters that are valid and authorized. */
 export interface AdminBatch {

@@ -1,20 +1,20 @@
-import type { Slice } from '../../../../base/slices.js';
-import type { BrokerView } from '../../../../core/broker-api.js';
-import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { hasLengthLimit, roomIn } from '../../../../core/queue-state.js';
-import type { OutgoingMessage } from '../../../../core/message.js';
-import type { SendOptions, SendOutcome } from '../../../../core/queue-types.js';
-import { md5Hex } from '../../wire/md5.js';
-import { queueCopy } from './queue-copy.js';
-import type { PublishGrant } from '../../../../core/access/grants.js';
-import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.js';
-import type { PublishContext } from './context.js';
-import { reportCopyDrop } from './publish-events.js';
-import type { Subscription } from '../subscriptions/subscription.js';
-import { queueChannel } from '../../shared/names.js';
-import { canReach } from '../../shared/reach.js';
-import { isTransient } from '../../shared/errors.js';
+import type { Slice } from '../../../../base/slices.ts';
+import type { BrokerView } from '../../../../core/broker-api.ts';
+import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { hasLengthLimit, roomIn } from '../../../../core/queue-state.ts';
+import type { OutgoingMessage } from '../../../../core/message.ts';
+import type { SendOptions, SendOutcome } from '../../../../core/queue-types.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { queueCopy } from './queue-copy.ts';
+import type { PublishGrant } from '../../../../core/access/grants.ts';
+import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.ts';
+import type { PublishContext } from './context.ts';
+import { reportCopyDrop } from './publish-events.ts';
+import type { Subscription } from '../subscriptions/subscription.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { canReach } from '../../shared/reach.ts';
+import { isTransient } from '../../shared/errors.ts';
 
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;

@@ -1,19 +1,19 @@
-import { BrokerError } from '../../../../core/errors.js';
-import type { Copies, PortableWriter, ReachedQueue, WriterRequest } from '../../../kit/portable/writer.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.js';
-import { plannedFor } from './copies.js';
-import { copiesOf } from './fan-out.js';
-import { isSubject, readPublication, type Publication } from './publication.js';
-import type { Topic } from '../topics/topic-registry.js';
-import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from '../../messages/portable/input.js';
-import { hasLengthLimit } from '../../../../core/queue-state.js';
-import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
-import { MessageEvents } from '../../../../core/ports/observer.js';
-import { queueChannel } from '../../shared/names.js';
-import { sequenceNumber } from '../../sqs/messages/sequence-number.js';
-import { deliverAtLeader, type ForwardingContext } from './fifo-forwarding.js';
-import type { PublishContext } from './context.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Copies, PortableWriter, ReachedQueue, WriterRequest } from '../../../kit/portable/writer.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
+import { plannedFor } from './copies.ts';
+import { copiesOf } from './fan-out.ts';
+import { isSubject, readPublication, type Publication } from './publication.ts';
+import type { Topic } from '../topics/topic-registry.ts';
+import { attributesInput, decodeBody, groupIdOf, requireBody, RULES } from '../../messages/portable/input.ts';
+import { hasLengthLimit } from '../../../../core/queue-state.ts';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { MessageEvents } from '../../../../core/ports/observer.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { sequenceNumber } from '../../sqs/messages/sequence-number.ts';
+import { deliverAtLeader, type ForwardingContext } from './fifo-forwarding.ts';
+import type { PublishContext } from './context.ts';
 
 /** The most copies that one publish to a FIFO topic stores. */
 const FIFO_COPIES_MAX = 1_000;

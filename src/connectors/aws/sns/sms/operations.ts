@@ -1,17 +1,17 @@
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { textMapOf, textsOf } from '../../shared/calls/input.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onAccount } from '../access.js';
-import { requireCapturing } from '../capture/capture.js';
-import { registryPage } from '../paging.js';
-import { isOptedOut, OPT_OUT_KIND, phoneKey, phoneNumberOf } from './phone-numbers.js';
-import { SANDBOX_OPERATIONS } from './sandbox.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { PublishContext } from '../publishing/context.js';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { textMapOf, textsOf } from '../../shared/calls/input.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { operation, retriedOperation, type Operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { entryMap, memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onAccount } from '../access.ts';
+import { requireCapturing } from '../capture/capture.ts';
+import { registryPage } from '../paging.ts';
+import { isOptedOut, OPT_OUT_KIND, phoneKey, phoneNumberOf } from './phone-numbers.ts';
+import { SANDBOX_OPERATIONS } from './sandbox.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { PublishContext } from '../publishing/context.ts';
 
 /** Keyed by the region, because each has its own SMS attributes. */
 const ATTRIBUTES_KIND = 'aws.sms-attributes';

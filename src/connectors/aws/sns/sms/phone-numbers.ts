@@ -1,8 +1,8 @@
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import { NO_REGION } from '../../config/namespace-schema.js';
-import { keyOf } from '../../shared/namespaces.js';
-import type { AwsContext } from '../../shared/context.js';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import { NO_REGION } from '../../config/namespace-schema.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** A phone number that has opted out, keyed by `phoneKey`. */
 export const OPT_OUT_KIND = 'aws.sms-opt-out';

@@ -1,15 +1,15 @@
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { operation, retriedOperation, type Call, type Operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onAccount } from '../access.js';
-import { capture, recipientProblem, requireCapturing } from '../capture/capture.js';
-import { registryPage } from '../paging.js';
-import { checkEntryCount } from '../topics/topic-limits.js';
-import { phoneKey, phoneNumberOf } from './phone-numbers.js';
-import type { PublishContext } from '../publishing/context.js';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation, retriedOperation, type Call, type Operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onAccount } from '../access.ts';
+import { capture, recipientProblem, requireCapturing } from '../capture/capture.ts';
+import { registryPage } from '../paging.ts';
+import { checkEntryCount } from '../topics/topic-limits.ts';
+import { phoneKey, phoneNumberOf } from './phone-numbers.ts';
+import type { PublishContext } from '../publishing/context.ts';
 
 const SANDBOX_KIND = 'aws.sms-sandbox-number';
 const PASSWORD_DIGITS = 6;

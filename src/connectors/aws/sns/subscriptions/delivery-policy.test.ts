@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { AttributeError } from '../attribute-error.js';
+import { AttributeError } from '../attribute-error.ts';
 import {
   deliveryPolicy,
   effectiveSubscriptionPolicy,
   readSubscriptionDeliveryPolicy,
   readTopicDeliveryPolicy,
   retryDelay,
-} from './delivery-policy.js';
-import type { RetryPolicy } from './delivery-policy.js';
+} from './delivery-policy.ts';
+import type { RetryPolicy } from './delivery-policy.ts';
 
 const DEFAULT: RetryPolicy = {
   minDelayTarget: 20,

@@ -1,5 +1,5 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { AttributeError } from '../attribute-error.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { AttributeError } from '../attribute-error.ts';
 
 /** How failed deliveries to an endpoint are retried: AWS's `healthyRetryPolicy`. Delays are in seconds. */
 export interface RetryPolicy {

@@ -1,9 +1,9 @@
-import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import type { Owned } from '../../shared/access/ownership.js';
-import { queueNeed, topicNeed, topicResource } from '../../shared/access/requirements.js';
-import { queueNameOfArn } from '../../shared/names.js';
-import type { SubscriptionRecord } from './subscription.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import type { Owned } from '../../shared/access/ownership.ts';
+import { queueNeed, topicNeed, topicResource } from '../../shared/access/requirements.ts';
+import { queueNameOfArn } from '../../shared/names.ts';
+import type { SubscriptionRecord } from './subscription.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** Applies to posts and replays. A subscribed queue gets new messages whatever happens to the subscriber's rights (ADR-0078). */
 export function subscriptionRunAs(record: SubscriptionRecord): RunAsUser {

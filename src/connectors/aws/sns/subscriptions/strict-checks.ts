@@ -1,13 +1,13 @@
-import { markedNumberOf } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { isInOtherRegion } from '../../shared/lenience.js';
-import { SNS_PREFIX } from '../../shared/names.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { compileFilter, type Condition, type Group } from '../filters/filter-policy.js';
-import { SNS_POINTS } from '../strict-points.js';
-import type { SubscriptionAttributes } from './subscription-attributes.js';
-import { deadLetterArnOf } from './subscription.js';
+import { markedNumberOf } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { isInOtherRegion } from '../../shared/lenience.ts';
+import { SNS_PREFIX } from '../../shared/names.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { compileFilter, type Condition, type Group } from '../filters/filter-policy.ts';
+import { SNS_POINTS } from '../strict-points.ts';
+import type { SubscriptionAttributes } from './subscription-attributes.ts';
+import { deadLetterArnOf } from './subscription.ts';
 
 const KEYS_MAX = 5;
 const WILDCARD_POINTS_MAX = 100;

@@ -1,12 +1,12 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { FIFO_SUFFIX, queueNameOfArn } from '../../shared/names.js';
-import { LAMBDA } from '../../functions/function-arn.js';
-import { AttributeError, withErrorPrefix } from '../attribute-error.js';
-import { readSubscriptionDeliveryPolicy } from './delivery-policy.js';
-import { checkFilterPolicy } from '../filters/filter-policy-check.js';
-import { readReplayPolicy } from '../archive/replay-policy.js';
-import { isCaptured, isPosted } from './subscription.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { FIFO_SUFFIX, queueNameOfArn } from '../../shared/names.ts';
+import { LAMBDA } from '../../functions/function-arn.ts';
+import { AttributeError, withErrorPrefix } from '../attribute-error.ts';
+import { readSubscriptionDeliveryPolicy } from './delivery-policy.ts';
+import { checkFilterPolicy } from '../filters/filter-policy-check.ts';
+import { readReplayPolicy } from '../archive/replay-policy.ts';
+import { isCaptured, isPosted } from './subscription.ts';
 
 /** A subscription's stored attributes: only those that were set, in normalized form. */
 export type SubscriptionAttributes = Readonly<Record<string, string>>;

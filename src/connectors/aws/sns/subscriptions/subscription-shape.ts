@@ -1,9 +1,9 @@
-import { shownUrl } from '../../../kit/resources/resources.js';
-import { shownArns, topicArn } from '../../shared/names.js';
-import { namespaceOf } from '../../shared/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { memberList, scalar, scalars, structure } from '../../wire/shape.js';
-import type { Subscription } from './subscription.js';
+import { shownUrl } from '../../../kit/resources/resources.ts';
+import { shownArns, topicArn } from '../../shared/names.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { memberList, scalar, scalars, structure } from '../../wire/shape.ts';
+import type { Subscription } from './subscription.ts';
 
 /** The response of ListSubscriptions and ListSubscriptionsByTopic. */
 export const subscriptionList = structure({

@@ -1,9 +1,9 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { queueKeyOfArn, queueNameOfArn } from '../../shared/names.js';
-import type { AwsConfig } from '../../config/config.js';
-import { LAMBDA } from '../../functions/function-arn.js';
-import { compileFilter, type FilterPolicy } from '../filters/filter-policy.js';
-import { isUnderWay, replaySpan, type Replay } from '../archive/replay-policy.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { queueKeyOfArn, queueNameOfArn } from '../../shared/names.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { LAMBDA } from '../../functions/function-arn.ts';
+import { compileFilter, type FilterPolicy } from '../filters/filter-policy.ts';
+import { isUnderWay, replaySpan, type Replay } from '../archive/replay-policy.ts';
 
 /** A subscription's registry entry, keyed by `{topic}:{id}`. */
 export interface SubscriptionRecord {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { ManualClock } from '../../../../base/clock.js';
-import { SystemIds } from '../../../../base/ids.js';
-import { silentLog } from '../../../../base/log.js';
-import { openBroker } from '../../../../core/broker.js';
-import { MemoryJournal } from '../../../../journal/memory/index.js';
-import { deliveryChannel } from '../../shared/names.js';
-import { findToken, isTokenForm, newToken, tokenChange, TokenSweeper } from './tokens.js';
-import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { ManualClock } from '../../../../base/clock.ts';
+import { SystemIds } from '../../../../base/ids.ts';
+import { silentLog } from '../../../../base/log.ts';
+import { openBroker } from '../../../../core/broker.ts';
+import { MemoryJournal } from '../../../../journal/memory/index.ts';
+import { deliveryChannel } from '../../shared/names.ts';
+import { findToken, isTokenForm, newToken, tokenChange, TokenSweeper } from './tokens.ts';
+import { SUBSCRIPTION_KIND } from '../topics/topic-registry.ts';
 
 const TWO_DAYS_MS = 2 * 24 * 60 * 60 * 1000;
 

@@ -1,12 +1,12 @@
-import { expiryTime } from '../../../../base/expiry.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import type { Change } from '../../../../core/registry/types.js';
-import type { IdSource } from '../../../../base/ids.js';
-import { periodOf, type Clock, type Timer } from '../../../../base/clock.js';
-import type { Log } from '../../../../base/log.js';
-import { deliveryChannel } from '../../shared/names.js';
-import type { SubscriptionRecord } from './subscription.js';
-import { SUBSCRIPTION_KIND } from '../topics/topic-registry.js';
+import { expiryTime } from '../../../../base/expiry.ts';
+import type { Broker } from '../../../../core/broker-api.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import type { IdSource } from '../../../../base/ids.ts';
+import { periodOf, type Clock, type Timer } from '../../../../base/clock.ts';
+import type { Log } from '../../../../base/log.ts';
+import { deliveryChannel } from '../../shared/names.ts';
+import type { SubscriptionRecord } from './subscription.ts';
+import { SUBSCRIPTION_KIND } from '../topics/topic-registry.ts';
 
 export const TOKEN_KIND = 'aws.subscription-token';
 const TOKEN_BYTES = 144;

@@ -1,7 +1,7 @@
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import type { AwsContext } from '../../shared/context.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { TOPIC_KIND, type TopicRecord } from './topic-registry.js';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { TOPIC_KIND, type TopicRecord } from './topic-registry.ts';
 
 const POLICY_BYTES_MAX = 30_720;
 

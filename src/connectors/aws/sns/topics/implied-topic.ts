@@ -1,15 +1,15 @@
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import { refuseUnlessLenient } from '../../shared/lenience.js';
-import { FIFO_SUFFIX, SNS_PREFIX } from '../../shared/names.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { resourceKeyOf } from '../arn.js';
-import { storeTopic } from './store-topic.js';
-import { checkTopicName, readTopicAttributes } from './topic-attributes.js';
-import { checkTopicCount } from './topic-limits.js';
-import { SNS_POINTS } from '../strict-points.js';
-import type { TopicContext } from './topic-registry.js';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import { refuseUnlessLenient } from '../../shared/lenience.ts';
+import { FIFO_SUFFIX, SNS_PREFIX } from '../../shared/names.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { resourceKeyOf } from '../arn.ts';
+import { storeTopic } from './store-topic.ts';
+import { checkTopicName, readTopicAttributes } from './topic-attributes.ts';
+import { checkTopicCount } from './topic-limits.ts';
+import { SNS_POINTS } from '../strict-points.ts';
+import type { TopicContext } from './topic-registry.ts';
 
 /** A topic that a subscription names before it exists. */
 export interface ImpliedTopic {

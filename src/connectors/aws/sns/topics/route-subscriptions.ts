@@ -1,12 +1,12 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { Change } from '../../../../core/registry/types.js';
-import { attachInternalSubscriptions } from '../../../kit/resources/attach-subscriptions.js';
-import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../shared/names.js';
-import { routeQueueCreation, routeQueueOf } from '../../sqs/queues/route-queue.js';
-import { newLinkToken } from '../subscriptions/owner.js';
-import { storedQueueKey, type SubscriptionRecord } from '../subscriptions/subscription.js';
-import { SUBSCRIPTION_KIND } from './topic-registry.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import { attachInternalSubscriptions } from '../../../kit/resources/attach-subscriptions.ts';
+import { FIFO_SUFFIX, queueArn, SNS_PREFIX } from '../../shared/names.ts';
+import { routeQueueCreation, routeQueueOf } from '../../sqs/queues/route-queue.ts';
+import { newLinkToken } from '../subscriptions/owner.ts';
+import { storedQueueKey, type SubscriptionRecord } from '../subscriptions/subscription.ts';
+import { SUBSCRIPTION_KIND } from './topic-registry.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 export const ROUTE_SUBSCRIPTION_ATTRIBUTES = { RawMessageDelivery: 'true' };
 

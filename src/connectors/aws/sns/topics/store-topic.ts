@@ -1,9 +1,9 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, ledgerChannel } from '../../shared/names.js';
-import { archiveChanges } from '../archive/archive.js';
-import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './topic-registry.js';
-import { routeSubscriptionChanges } from './route-subscriptions.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { FIFO_SUFFIX, ledgerChannel } from '../../shared/names.ts';
+import { archiveChanges } from '../archive/archive.ts';
+import { TOPIC_KIND, type Topic, type TopicRecord, LEDGER_SETTINGS } from './topic-registry.ts';
+import { routeSubscriptionChanges } from './route-subscriptions.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /**
  * Keeps a FIFO topic's sequence numbers apart from those of the queues that are created with it. It is stored as a part of `createdAt`, so

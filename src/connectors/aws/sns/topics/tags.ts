@@ -1,6 +1,6 @@
-import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { listOf, optionalText, structureOf, type Input } from '../../shared/calls/input.js';
-import { AwsError } from '../../wire/error.js';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { listOf, optionalText, structureOf, type Input } from '../../shared/calls/input.ts';
+import { AwsError } from '../../wire/error.ts';
 
 const TAGS_MAX = 50;
 const KEY_CHARS_MAX = 128;

@@ -1,17 +1,17 @@
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../shared/names.js';
-import { namespaceOf } from '../../shared/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { archivedMs, readArchivePolicy } from '../archive/archive.js';
-import { AttributeError, withErrorPrefix } from '../attribute-error.js';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { FIFO_SUFFIX, shownAttributes, topicArn } from '../../shared/names.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { archivedMs, readArchivePolicy } from '../archive/archive.ts';
+import { AttributeError, withErrorPrefix } from '../attribute-error.ts';
 import {
   effectiveTopicPolicy,
   readTopicDeliveryPolicy,
   withoutNulls,
-} from '../subscriptions/delivery-policy.js';
-import { MESSAGE_BYTES } from './topic-limits.js';
-import type { TopicRecord } from './topic-registry.js';
-import { defaultTopicPolicy, readTopicPolicy } from './topic-policy.js';
+} from '../subscriptions/delivery-policy.ts';
+import { MESSAGE_BYTES } from './topic-limits.ts';
+import type { TopicRecord } from './topic-registry.ts';
+import { defaultTopicPolicy, readTopicPolicy } from './topic-policy.ts';
 
 /** A topic's stored attributes: only those that were set, in normalized form. */
 export type TopicAttributes = Readonly<Record<string, string>>;

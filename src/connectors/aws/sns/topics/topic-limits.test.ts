@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { checkFilterCount } from '../filters/filter-limits.js';
-import { checkSubscriptionCount, checkTopicCount } from './topic-limits.js';
+import { checkFilterCount } from '../filters/filter-limits.ts';
+import { checkSubscriptionCount, checkTopicCount } from './topic-limits.ts';
 
 const countOf = (count: number) => ({ topicCount: () => count, subscriptionCount: () => count });
 

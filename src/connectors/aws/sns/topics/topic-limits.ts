@@ -1,6 +1,6 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.js';
-import { AwsError } from '../../wire/error.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { invalidSnsParameter, SNS_ERRORS } from '../../shared/errors.ts';
+import { AwsError } from '../../wire/error.ts';
 
 /** AWS's limits for an account. */
 const STANDARD_TOPICS_MAX = 100_000;

@@ -1,16 +1,16 @@
-import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidSnsParameter } from '../../shared/errors.js';
-import { topicArn } from '../../shared/names.js';
-import { namespaceOf } from '../../shared/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.ts';
+import { isJsonTooDeep, JSON_DEPTH_MAX, tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { invalidSnsParameter } from '../../shared/errors.ts';
+import { topicArn } from '../../shared/names.ts';
+import { namespaceOf } from '../../shared/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
 import {
   allowStatement,
   statementsOf,
   type Permission,
   type PolicyJson,
-} from '../../shared/access/policy-statements.js';
-import { AttributeError } from '../attribute-error.js';
+} from '../../shared/access/policy-statements.ts';
+import { AttributeError } from '../attribute-error.ts';
 
 const POLICY_BYTES_MAX = 30_720;
 const STATEMENTS_MAX = 100;

@@ -1,12 +1,12 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.js';
-import { FIFO_SUFFIX, queueNameOfArn, archiveChannel, ledgerChannel } from '../../shared/names.js';
-import { archivedMs } from '../archive/archive.js';
-import { readSubscription } from '../subscriptions/subscription.js';
-import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.js';
-import { messageBytesMax } from './topic-limits.js';
-import type { QueueContext } from '../../sqs/queues/queue-registry.js';
-import type { QueueSettings } from '../../../../core/queue-types.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import type { RegistryEntry, RegistryIndex } from '../../../../core/registry/types.ts';
+import { FIFO_SUFFIX, queueNameOfArn, archiveChannel, ledgerChannel } from '../../shared/names.ts';
+import { archivedMs } from '../archive/archive.ts';
+import { readSubscription } from '../subscriptions/subscription.ts';
+import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
+import { messageBytesMax } from './topic-limits.ts';
+import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
+import type { QueueSettings } from '../../../../core/queue-types.ts';
 
 /** How long a FIFO topic remembers deduplication ids. */
 const DEDUP_WINDOW_MS = 5 * 60 * 1000;

@@ -1,10 +1,10 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import { SNS_ERRORS } from '../../shared/errors.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { archiveChanges } from '../archive/archive.js';
-import { resourceKeyOf } from '../arn.js';
-import { TOPIC_KIND, type TopicContext, type Topic, type TopicRecord } from './topic-registry.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import { SNS_ERRORS } from '../../shared/errors.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { archiveChanges } from '../archive/archive.ts';
+import { resourceKeyOf } from '../arn.ts';
+import { TOPIC_KIND, type TopicContext, type Topic, type TopicRecord } from './topic-registry.ts';
 
 /** Updates the record of the topic that `find` returns by compare-and-set, together with its archive. */
 export async function updateTopic(

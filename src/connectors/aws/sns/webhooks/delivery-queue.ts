@@ -1,4 +1,4 @@
-import type { QueueSettings } from '../../../../core/queue-types.js';
+import type { QueueSettings } from '../../../../core/queue-types.ts';
 
 /**
  * Undelivered messages expire after 14 days, the longest retention of an SQS queue, however slow the endpoint's

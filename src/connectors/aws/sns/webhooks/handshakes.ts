@@ -1,21 +1,21 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { Delivery } from '../../../../core/queue-types.js';
-import { ON_CONTROLLER } from '../../../../core/ports/placement.js';
-import { HANDSHAKE_CHANNEL, topicArn } from '../../shared/names.js';
-import { configFor } from '../../shared/namespaces.js';
-import { deliveryPolicy, type DeliveryPolicy } from '../subscriptions/delivery-policy.js';
-import { confirmationText, confirmationToSign, type Confirmation } from '../publishing/notification.js';
-import { certificateUrl, linkOrigin } from '../publishing/queue-copy.js';
-import type { SubscriptionRecord } from '../subscriptions/subscription.js';
-import { postHeaders } from './headers.js';
-import type { WebhookQueue, Post } from './webhook-sender.js';
-import type { PublishContext } from '../publishing/context.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { TopicContext } from '../topics/topic-registry.js';
-import { endpointOrigin } from '../../../../transport/outgoing/post-events.js';
-import { targetOfQueue, type Target } from '../../../kit/delivery/target-failures.js';
-import { TOKEN_LIFE_MS } from '../subscriptions/tokens.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import { ON_CONTROLLER } from '../../../../core/ports/placement.ts';
+import { HANDSHAKE_CHANNEL, topicArn } from '../../shared/names.ts';
+import { configFor } from '../../shared/namespaces.ts';
+import { deliveryPolicy, type DeliveryPolicy } from '../subscriptions/delivery-policy.ts';
+import { confirmationText, confirmationToSign, type Confirmation } from '../publishing/notification.ts';
+import { certificateUrl, linkOrigin } from '../publishing/queue-copy.ts';
+import type { SubscriptionRecord } from '../subscriptions/subscription.ts';
+import { postHeaders } from './headers.ts';
+import type { WebhookQueue, Post } from './webhook-sender.ts';
+import type { PublishContext } from '../publishing/context.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { TopicContext } from '../topics/topic-registry.ts';
+import { endpointOrigin } from '../../../../transport/outgoing/post-events.ts';
+import { targetOfQueue, type Target } from '../../../kit/delivery/target-failures.ts';
+import { TOKEN_LIFE_MS } from '../subscriptions/tokens.ts';
 
 /** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
 interface Handshake extends Confirmation {

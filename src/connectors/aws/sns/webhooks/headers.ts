@@ -1,4 +1,4 @@
-import type { MessageAttribute } from '../../wire/message-attributes.js';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
 
 export type MessageType = 'Notification' | 'SubscriptionConfirmation' | 'UnsubscribeConfirmation';
 

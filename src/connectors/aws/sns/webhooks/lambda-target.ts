@@ -1,8 +1,8 @@
-import { readBodyObject } from '../../../../base/body-json.js';
-import { isObject } from '../../../../base/json.js';
-import type { PostTarget } from './webhook-sender.js';
-import type { Handler } from '../../functions/handler.js';
-import { TIMEOUT_SECONDS_MAX } from '../../config/triggers-schema.js';
+import { readBodyObject } from '../../../../base/body-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import type { PostTarget } from './webhook-sender.ts';
+import type { Handler } from '../../functions/handler.ts';
+import { TIMEOUT_SECONDS_MAX } from '../../config/triggers-schema.ts';
 
 /** Lets an SNS delivery worker invoke a function in place of posting a notification. */
 export function lambdaTarget(handler: Handler): PostTarget {

@@ -1,11 +1,11 @@
 import { createPrivateKey, createPublicKey, generateKeyPair, hash, sign, X509Certificate } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { promisify } from 'node:util';
-import { realTime, type Clock, type Timer } from '../../../../base/clock.js';
-import type { IdSource } from '../../../../base/ids.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { encodeCertificate, toPem } from '../../../../base/certificate.js';
+import { realTime, type Clock, type Timer } from '../../../../base/clock.ts';
+import type { IdSource } from '../../../../base/ids.ts';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { encodeCertificate, toPem } from '../../../../base/certificate.ts';
 
 const newKeyPair = () => promisify(generateKeyPair)('rsa', { modulusLength: KEY_BITS });
 let testKeyPair: ReturnType<typeof newKeyPair> | undefined;

@@ -1,11 +1,11 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { OutgoingMessage, StoredMessage } from '../../../../core/message.js';
-import type { AwsConfig } from '../../config/config.js';
-import { topicArn } from '../../shared/names.js';
-import type { Content } from '../publishing/publication.js';
-import { decodeAttributes, encodeAttributes } from '../../wire/message-attributes.js';
-import { md5Hex } from '../../wire/md5.js';
-import { decodeOrigin, encodeOrigin } from '../../wire/origin.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { OutgoingMessage, StoredMessage } from '../../../../core/message.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { topicArn } from '../../shared/names.ts';
+import type { Content } from '../publishing/publication.ts';
+import { decodeAttributes, encodeAttributes } from '../../wire/message-attributes.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { decodeOrigin, encodeOrigin } from '../../wire/origin.ts';
 
 /** Builds the message for a delivery queue. Its body is the published text, and the other fields are stored beside it. */
 export function webhookCopy(

@@ -1,36 +1,36 @@
-import type { PauseState } from '../../../kit/delivery/run-as-user.js';
-import type { Clock } from '../../../../base/clock.js';
-import type { IdSource } from '../../../../base/ids.js';
-import type { Log } from '../../../../base/log.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { OutgoingMessage } from '../../../../core/message.js';
-import type { EventDetails, PlainEventKind, MessageEvents } from '../../../../core/ports/observer.js';
-import type { Delivery } from '../../../../core/queue-types.js';
-import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-source.js';
-import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.js';
-import { abortedOutcome, type Outcome, type RetryDecision } from '../../../kit/delivery/outcome.js';
-import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.js';
+import type { PauseState } from '../../../kit/delivery/run-as-user.ts';
+import type { Clock } from '../../../../base/clock.ts';
+import type { IdSource } from '../../../../base/ids.ts';
+import type { Log } from '../../../../base/log.ts';
+import type { Broker } from '../../../../core/broker-api.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../../core/message.ts';
+import type { EventDetails, PlainEventKind, MessageEvents } from '../../../../core/ports/observer.ts';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import { ConsumerSource, fixedWindow } from '../../../kit/delivery/consumer-source.ts';
+import { DeliveryLoop, type LoopSignals } from '../../../kit/delivery/delivery-loop.ts';
+import { abortedOutcome, type Outcome, type RetryDecision } from '../../../kit/delivery/outcome.ts';
+import type { OutgoingHttp, PostOutcome } from '../../../../transport/outgoing/http-client.ts';
 import {
   postDetails,
   postError,
   waitDetails,
   type PostResult,
-} from '../../../../transport/outgoing/post-events.js';
-import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.js';
-import { pause } from '../../../kit/delivery/pause.js';
-import type { Slots } from '../../../kit/delivery/slots.js';
-import type { StrictMode } from '../../../../core/strict/strict-mode.js';
+} from '../../../../transport/outgoing/post-events.ts';
+import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.ts';
+import { pause } from '../../../kit/delivery/pause.ts';
+import type { Slots } from '../../../kit/delivery/slots.ts';
+import type { StrictMode } from '../../../../core/strict/strict-mode.ts';
 import {
   ASYNC_DROP_REASON,
   ASYNC_RETRY_DELAYS_MS,
   ASYNC_RUNS_MAX,
   usesLambdaRetries,
-} from '../../functions/async-invocation.js';
-import { setAside, UNTIL_ALLOWED, waitOutcome } from '../../shared/kept-messages.js';
-import { functionNameOfArn } from '../../functions/function-arn.js';
-import type { Target } from '../../../kit/delivery/target-failures.js';
+} from '../../functions/async-invocation.ts';
+import { setAside, UNTIL_ALLOWED, waitOutcome } from '../../shared/kept-messages.ts';
+import { functionNameOfArn } from '../../functions/function-arn.ts';
+import type { Target } from '../../../kit/delivery/target-failures.ts';
 
 /** The limit on one sender's requests in flight. */
 const SENDER_POSTS_MAX = 16;

@@ -1,7 +1,7 @@
-import { invalidParameterValue } from '../../shared/errors.js';
-import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.js';
-import { fromBase64, isLegalText } from '../../wire/text.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
+import { invalidParameterValue } from '../../shared/errors.ts';
+import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.ts';
+import { fromBase64, isLegalText } from '../../wire/text.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
 
 export const ATTRIBUTES_MAX = 10;
 const NAME_CHARS_MAX = 256;

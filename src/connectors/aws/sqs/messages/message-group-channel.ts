@@ -1,7 +1,7 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { groupChannelOf, type QueueLookup } from '../../../../core/group-names.js';
-import { sessionPlace } from '../../../kit/session-groups.js';
-import { groupChannel } from '../../shared/names.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { groupChannelOf, type QueueLookup } from '../../../../core/group-names.ts';
+import { sessionPlace } from '../../../kit/session-groups.ts';
+import { groupChannel } from '../../shared/names.ts';
 
 /**
  * The channel of a message group under the queue's resolved channel. It provides FIFO order, or fairness in a

@@ -1,7 +1,7 @@
-import { NO_TAGS, type NeutralView } from '../../../../core/message.js';
-import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.js';
-import { decodeOrigin } from '../../wire/origin.js';
-import { fromBase64 } from '../../wire/text.js';
+import { NO_TAGS, type NeutralView } from '../../../../core/message.ts';
+import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.ts';
+import { decodeOrigin } from '../../wire/origin.ts';
+import { fromBase64 } from '../../wire/text.ts';
 
 export const ATTRIBUTE_TAG = 'sqs_attr_';
 

@@ -1,31 +1,31 @@
 import { hash } from 'node:crypto';
-import type { OutgoingMessage, Provenance } from '../../../../core/message.js';
-import type { SendOutcome } from '../../../../core/queue-types.js';
+import type { OutgoingMessage, Provenance } from '../../../../core/message.ts';
+import type { SendOutcome } from '../../../../core/queue-types.ts';
 import {
   toAwsError,
   invalidParameterValue,
   invalidValue,
   missingParameter,
   SQS_ERRORS,
-} from '../../shared/errors.js';
-import { optionalInteger, optionalText } from '../../shared/calls/input.js';
-import type { Input } from '../../shared/calls/input.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { traceOf, traceparentOf } from '../../shared/calls/trace.js';
-import { AwsError } from '../../wire/error.js';
-import { jsonString } from '../../wire/json.js';
-import { md5Hex } from '../../wire/md5.js';
-import { attributeSize, attributesMd5, encodeAttributes } from '../../wire/message-attributes.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { encodeOrigin } from '../../wire/origin.js';
-import { isLegalId, isLegalText } from '../../wire/text.js';
-import { groupPlace } from './message-group-channel.js';
-import { readMessageAttributes, readTraceHeader } from './message-attributes.js';
-import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
-import type { Queue, QueueContext } from '../queues/queue-registry.js';
-import { isDedupPerGroup } from '../queues/strict-checks.js';
-import { sequenceNumber } from './sequence-number.js';
-import type { AwsContext } from '../../shared/context.js';
+} from '../../shared/errors.ts';
+import { optionalInteger, optionalText } from '../../shared/calls/input.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { traceOf, traceparentOf } from '../../shared/calls/trace.ts';
+import { AwsError } from '../../wire/error.ts';
+import { jsonString } from '../../wire/json.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { attributeSize, attributesMd5, encodeAttributes } from '../../wire/message-attributes.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import { encodeOrigin } from '../../wire/origin.ts';
+import { isLegalId, isLegalText } from '../../wire/text.ts';
+import { groupPlace } from './message-group-channel.ts';
+import { readMessageAttributes, readTraceHeader } from './message-attributes.ts';
+import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.ts';
+import type { Queue, QueueContext } from '../queues/queue-registry.ts';
+import { isDedupPerGroup } from '../queues/strict-checks.ts';
+import { sequenceNumber } from './sequence-number.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 const DELAY_SECONDS_MAX = QUEUE_ATTRIBUTES.DelaySeconds.max;
 /** The trace header has its own limit because it does not count toward the message size. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { StoredMessage } from '../../../../core/message.js';
-import { md5Hex } from '../../wire/md5.js';
-import { encodeAttributes } from '../../wire/message-attributes.js';
-import { encodeOrigin } from '../../wire/origin.js';
-import { sqsNeutralView } from './message-tags.js';
-import { sqsViewOf } from './sqs-view.js';
+import type { StoredMessage } from '../../../../core/message.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { encodeAttributes } from '../../wire/message-attributes.ts';
+import { encodeOrigin } from '../../wire/origin.ts';
+import { sqsNeutralView } from './message-tags.ts';
+import { sqsViewOf } from './sqs-view.ts';
 
 function foreign(body: Uint8Array, tags: Record<string, string> = {}): StoredMessage {
   return {

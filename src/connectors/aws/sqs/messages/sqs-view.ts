@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
-import type { StoredMessage } from '../../../../core/message.js';
-import { escapeJson } from '../../wire/json-text.js';
-import { md5Hex } from '../../wire/md5.js';
-import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.js';
-import { decodeOrigin, type SqsOrigin } from '../../wire/origin.js';
-import { isLegalText } from '../../wire/text.js';
-import { ATTRIBUTES_MAX, isAttributeName } from './message-attributes.js';
-import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from './message-tags.js';
-import { headersInMetadata } from '../../../kit/portable/metadata-headers.js';
+import type { StoredMessage } from '../../../../core/message.ts';
+import { escapeJson } from '../../wire/json-text.ts';
+import { md5Hex } from '../../wire/md5.ts';
+import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.ts';
+import { decodeOrigin, type SqsOrigin } from '../../wire/origin.ts';
+import { isLegalText } from '../../wire/text.ts';
+import { ATTRIBUTES_MAX, isAttributeName } from './message-attributes.ts';
+import { ATTRIBUTE_TAG, attributeOfTag, isSystemTag, SYSTEM_TAGS } from './message-tags.ts';
+import { headersInMetadata } from '../../../kit/portable/metadata-headers.ts';
 
 /** Marks a body from another protocol that was not valid SQS text and is therefore base64-encoded. */
 export const ENCODING_ATTRIBUTE: MessageAttribute = {

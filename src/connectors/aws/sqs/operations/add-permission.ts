@@ -1,13 +1,13 @@
-import { invalidValue, missingParameter, SQS_ERRORS } from '../../shared/errors.js';
-import { textsOf } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { flatList, scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { readLabel, withStatement } from '../queues/access-policy.js';
-import { mergeChecked } from '../queues/queue-attributes.js';
-import { updateQueue } from '../queues/update-queue.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { invalidValue, missingParameter, SQS_ERRORS } from '../../shared/errors.ts';
+import { textsOf } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { flatList, scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { readLabel, withStatement } from '../queues/access-policy.ts';
+import { mergeChecked } from '../queues/queue-attributes.ts';
+import { updateQueue } from '../queues/update-queue.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 const ACTIONS_MAX = 7;
 /** The actions that can be granted to accounts other than the queue's owner. */
 const SHARED_ACTIONS: ReadonlySet<string> = new Set([

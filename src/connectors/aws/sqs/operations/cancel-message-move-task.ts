@@ -1,10 +1,10 @@
-import { missingParameter } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onQueue, queueByTaskHandle } from '../access.js';
-import { readMoveTaskHandle, resourceNotFound } from '../redrive/move-task-handle.js';
-import type { SqsContext } from '../context.js';
+import { missingParameter } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onQueue, queueByTaskHandle } from '../access.ts';
+import { readMoveTaskHandle, resourceNotFound } from '../redrive/move-task-handle.ts';
+import type { SqsContext } from '../context.ts';
 
 /** CancelMessageMoveTask: messages that were already moved stay at their destination. */
 export const cancelMessageMoveTask = operation<SqsContext>({

@@ -1,12 +1,12 @@
-import { batchJson, type BatchResult } from '../../shared/calls/batch.js';
-import { operation } from '../../shared/calls/operation.js';
-import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { queueOf } from '../queues/queue-registry.js';
-import { runReceiptBatch } from '../receiving/receipt-batch.js';
-import { failedEntries } from '../shapes.js';
-import { changeAll, readVisibilityChange } from '../receiving/visibility.js';
-import type { SqsContext } from '../context.js';
+import { batchJson, type BatchResult } from '../../shared/calls/batch.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { flatList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { queueOf } from '../queues/queue-registry.ts';
+import { runReceiptBatch } from '../receiving/receipt-batch.ts';
+import { failedEntries } from '../shapes.ts';
+import { changeAll, readVisibilityChange } from '../receiving/visibility.ts';
+import type { SqsContext } from '../context.ts';
 
 const ENTRY = 'ChangeMessageVisibilityBatchRequestEntry';
 

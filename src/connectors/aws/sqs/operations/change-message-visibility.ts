@@ -1,9 +1,9 @@
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { queueOf } from '../queues/queue-registry.js';
-import { changeAll, readVisibilityChange } from '../receiving/visibility.js';
-import type { SqsContext } from '../context.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { queueOf } from '../queues/queue-registry.ts';
+import { changeAll, readVisibilityChange } from '../receiving/visibility.ts';
+import type { SqsContext } from '../context.ts';
 
 /** ChangeMessageVisibility: extends or ends the time a received message stays hidden. */
 export const changeMessageVisibility = operation<SqsContext>({

@@ -1,28 +1,28 @@
-import type { Change } from '../../../../core/registry/types.js';
-import type { QueueSettings } from '../../../../core/queue-types.js';
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { isFromAwsClient } from '../../shared/lenience.js';
-import { optionalText, textMapOf } from '../../shared/calls/input.js';
-import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../shared/names.js';
-import { creatorRegion, keyOf } from '../../shared/namespaces.js';
-import { retriedOperation, type Call } from '../../shared/calls/operation.js';
-import { queueUrl } from '../../shared/urls.js';
-import { AwsError } from '../../wire/error.js';
-import { flatMap, scalar, structure } from '../../wire/shape.js';
-import { TO_CREATE_QUEUE } from '../access.js';
-import { requireNameFree } from '../queues/deleted-queues.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import type { QueueSettings } from '../../../../core/queue-types.ts';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { isFromAwsClient } from '../../shared/lenience.ts';
+import { optionalText, textMapOf } from '../../shared/calls/input.ts';
+import { FIFO_SUFFIX, isSameAttribute, queueChannel } from '../../shared/names.ts';
+import { creatorRegion, keyOf } from '../../shared/namespaces.ts';
+import { retriedOperation, type Call } from '../../shared/calls/operation.ts';
+import { queueUrl } from '../../shared/urls.ts';
+import { AwsError } from '../../wire/error.ts';
+import { flatMap, scalar, structure } from '../../wire/shape.ts';
+import { TO_CREATE_QUEUE } from '../access.ts';
+import { requireNameFree } from '../queues/deleted-queues.ts';
 import {
   checkAttributes,
   effectiveAttribute,
   mergeAttributes,
   settingsBehindAlias,
   settingsOf,
-} from '../queues/queue-attributes.js';
-import { readName } from '../queues/queue-name.js';
-import { QUEUE_KIND, type QueueContext, type QueueRecord } from '../queues/queue-registry.js';
-import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
-import { checkTags, tagMap } from '../queues/queue-tags.js';
-import { checkPolicyQuotas, noteCreation } from '../queues/strict-checks.js';
+} from '../queues/queue-attributes.ts';
+import { readName } from '../queues/queue-name.ts';
+import { QUEUE_KIND, type QueueContext, type QueueRecord } from '../queues/queue-registry.ts';
+import { checkDeadLetterQueue } from '../redrive/redrive-policy.ts';
+import { checkTags, tagMap } from '../queues/queue-tags.ts';
+import { checkPolicyQuotas, noteCreation } from '../queues/strict-checks.ts';
 
 /** CreateQueue: creates the registry entry and the channel atomically. A repeat returns the same URL. */
 export const createQueue = retriedOperation<QueueContext>({

@@ -1,9 +1,9 @@
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { deleteAll, readReceipt } from '../receiving/receipt.js';
-import { queueOf } from '../queues/queue-registry.js';
-import type { SqsContext } from '../context.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { deleteAll, readReceipt } from '../receiving/receipt.ts';
+import { queueOf } from '../queues/queue-registry.ts';
+import type { SqsContext } from '../context.ts';
 
 /** DeleteMessage: waits for the disk only on FIFO queues. Elsewhere a lost deletion causes a redelivery. */
 export const deleteMessage = operation<SqsContext>({

@@ -1,13 +1,13 @@
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { textsOf } from '../../shared/calls/input.js';
-import { queueArn, shownAttributes } from '../../shared/names.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { flatList, flatMap, scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attributes.js';
-import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.js';
-import type { AwsContext } from '../../shared/context.js';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { textsOf } from '../../shared/calls/input.ts';
+import { queueArn, shownAttributes } from '../../shared/names.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { flatList, flatMap, scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { effectiveAttributes, isQueueAttributeName } from '../queues/queue-attributes.ts';
+import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** GetQueueAttributes: returns only the requested attributes. The message counts are exact. */
 export const getQueueAttributes = operation<QueueContext>({

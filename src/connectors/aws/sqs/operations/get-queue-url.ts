@@ -1,11 +1,11 @@
-import { missingParameter, queueDoesNotExist } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { queueUrl } from '../../shared/urls.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { keyOf } from '../../shared/namespaces.js';
-import { onQueue, queueByName } from '../access.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { missingParameter, queueDoesNotExist } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { queueUrl } from '../../shared/urls.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { keyOf } from '../../shared/namespaces.ts';
+import { onQueue, queueByName } from '../access.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 
 /** GetQueueUrl: the URL of a queue by name, with the host the client used. */
 export const getQueueUrl = operation<QueueContext>({

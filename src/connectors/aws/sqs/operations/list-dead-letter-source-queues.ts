@@ -1,13 +1,13 @@
-import { invalidParameterValue } from '../../shared/errors.js';
-import { queueChannel } from '../../shared/names.js';
-import { operation } from '../../shared/calls/operation.js';
-import { pageOf } from '../../shared/calls/paging.js';
-import { queueUrl } from '../../shared/urls.js';
-import { flatList, scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { readPaging } from '../paging.js';
-import { deadLetterSources } from '../redrive/dead-letter-sources.js';
-import { queueOf, type QueueContext } from '../queues/queue-registry.js';
+import { invalidParameterValue } from '../../shared/errors.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { pageOf } from '../../shared/calls/paging.ts';
+import { queueUrl } from '../../shared/urls.ts';
+import { flatList, scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { readPaging } from '../paging.ts';
+import { deadLetterSources } from '../redrive/dead-letter-sources.ts';
+import { queueOf, type QueueContext } from '../queues/queue-registry.ts';
 
 /** ListDeadLetterSourceQueues: the queues whose RedrivePolicy names this one. */
 export const listDeadLetterSourceQueues = operation<QueueContext>({

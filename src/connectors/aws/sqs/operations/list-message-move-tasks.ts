@@ -1,14 +1,14 @@
-import { pauseReason } from '../../../kit/delivery/run-as-user.js';
-import { invalidValue, missingParameter } from '../../shared/errors.js';
-import { optionalInteger, optionalText } from '../../shared/calls/input.js';
-import { queueArn } from '../../shared/names.js';
-import { operation } from '../../shared/calls/operation.js';
-import { flatList, scalar, scalars, structure } from '../../wire/shape.js';
-import { onQueue, queueBySourceArn } from '../access.js';
-import { moveRunAs } from '../redrive/move-owner.js';
-import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
-import { MOVE_TASKS_MAX } from '../redrive/move-tasks.js';
-import type { SqsContext } from '../context.js';
+import { pauseReason } from '../../../kit/delivery/run-as-user.ts';
+import { invalidValue, missingParameter } from '../../shared/errors.ts';
+import { optionalInteger, optionalText } from '../../shared/calls/input.ts';
+import { queueArn } from '../../shared/names.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { flatList, scalar, scalars, structure } from '../../wire/shape.ts';
+import { onQueue, queueBySourceArn } from '../access.ts';
+import { moveRunAs } from '../redrive/move-owner.ts';
+import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.ts';
+import { MOVE_TASKS_MAX } from '../redrive/move-tasks.ts';
+import type { SqsContext } from '../context.ts';
 
 /** ListMessageMoveTasks: a queue's most recent tasks, newest first. MaxResults defaults to 1. */
 export const listMessageMoveTasks = operation<SqsContext>({

@@ -1,9 +1,9 @@
-import { operation } from '../../shared/calls/operation.js';
-import { structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { queueOf, type QueueContext } from '../queues/queue-registry.js';
-import { tagMap } from '../queues/queue-tags.js';
-import { queueUrlOnly } from '../shapes.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { queueOf, type QueueContext } from '../queues/queue-registry.ts';
+import { tagMap } from '../queues/queue-tags.ts';
+import { queueUrlOnly } from '../shapes.ts';
 
 export const listQueueTags = operation<QueueContext>({
   name: 'ListQueueTags',

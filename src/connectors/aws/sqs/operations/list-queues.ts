@@ -1,14 +1,14 @@
-import { FILTERED_LIST } from '../../shared/access/requirements.js';
-import { invalidParameterValue } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { queueChannel } from '../../shared/names.js';
-import { isOwnKey, keyOf } from '../../shared/namespaces.js';
-import { operation } from '../../shared/calls/operation.js';
-import { pageOf } from '../../shared/calls/paging.js';
-import { queueUrl } from '../../shared/urls.js';
-import { flatList, scalar, structure } from '../../wire/shape.js';
-import { readPaging } from '../paging.js';
-import { QUEUE_KIND } from '../queues/queue-registry.js';
+import { FILTERED_LIST } from '../../shared/access/requirements.ts';
+import { invalidParameterValue } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { isOwnKey, keyOf } from '../../shared/namespaces.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { pageOf } from '../../shared/calls/paging.ts';
+import { queueUrl } from '../../shared/urls.ts';
+import { flatList, scalar, structure } from '../../wire/shape.ts';
+import { readPaging } from '../paging.ts';
+import { QUEUE_KIND } from '../queues/queue-registry.ts';
 
 /** ListQueues: sorted by name. Like AWS, returns at most 1,000 and no NextToken without MaxResults. */
 export const listQueues = operation({

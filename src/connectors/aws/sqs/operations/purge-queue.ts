@@ -1,11 +1,11 @@
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { onQueue } from '../access.js';
-import { queueOf, type QueueContext } from '../queues/queue-registry.js';
-import { queueUrlOnly } from '../shapes.js';
-import { notePurge } from '../queues/strict-checks.js';
-import { SQS_POINTS } from '../strict-points.js';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { onQueue } from '../access.ts';
+import { queueOf, type QueueContext } from '../queues/queue-registry.ts';
+import { queueUrlOnly } from '../shapes.ts';
+import { notePurge } from '../queues/strict-checks.ts';
+import { SQS_POINTS } from '../strict-points.ts';
 
 /** PurgeQueue: deletes all messages, including delayed and in-flight ones. AWS allows it once a minute. */
 export const purgeQueue = operation<QueueContext>({

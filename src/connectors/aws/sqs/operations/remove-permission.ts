@@ -1,10 +1,10 @@
-import { operation } from '../../shared/calls/operation.js';
-import { scalars } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { readLabel, withoutStatement } from '../queues/access-policy.js';
-import { mergeChecked } from '../queues/queue-attributes.js';
-import { updateQueue } from '../queues/update-queue.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalars } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { readLabel, withoutStatement } from '../queues/access-policy.ts';
+import { mergeChecked } from '../queues/queue-attributes.ts';
+import { updateQueue } from '../queues/update-queue.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 
 /** RemovePermission: removes a statement from the queue's Policy, and the Policy itself with the last one. */
 export const removePermission = operation<QueueContext>({

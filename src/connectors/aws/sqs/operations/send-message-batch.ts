@@ -1,11 +1,11 @@
-import { batchJson, batchResult, failedEntry, readBatch } from '../../shared/calls/batch.js';
-import type { BatchEntry, BatchResult, FailedEntry } from '../../shared/calls/batch.js';
-import { toAwsError, invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
-import { operation } from '../../shared/calls/operation.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { flatList, scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
+import { batchJson, batchResult, failedEntry, readBatch } from '../../shared/calls/batch.ts';
+import type { BatchEntry, BatchResult, FailedEntry } from '../../shared/calls/batch.ts';
+import { toAwsError, invalidParameterValue, SQS_ERRORS } from '../../shared/errors.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { flatList, scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
 import {
   checkMessage,
   MessageTooLong,
@@ -13,10 +13,10 @@ import {
   prepareMessage,
   sentFieldsJson,
   sentMessage,
-} from '../messages/outgoing-message.js';
-import type { CheckedMessage, PreparedMessage, SentMessage } from '../messages/outgoing-message.js';
-import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.js';
-import { failedEntries, outgoingFields, sentFields } from '../shapes.js';
+} from '../messages/outgoing-message.ts';
+import type { CheckedMessage, PreparedMessage, SentMessage } from '../messages/outgoing-message.ts';
+import { queueOf, type QueueContext, type Queue } from '../queues/queue-registry.ts';
+import { failedEntries, outgoingFields, sentFields } from '../shapes.ts';
 
 const BATCH_BYTES_MAX = 1_048_576;
 const ENTRY = 'SendMessageBatchRequestEntry';

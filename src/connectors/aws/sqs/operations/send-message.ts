@@ -1,10 +1,10 @@
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { checkMessage, prepareMessage, sentFieldsJson, sentMessage } from '../messages/outgoing-message.js';
-import type { SentMessage } from '../messages/outgoing-message.js';
-import { queueOf, type QueueContext } from '../queues/queue-registry.js';
-import { outgoingFields, sentFields } from '../shapes.js';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { checkMessage, prepareMessage, sentFieldsJson, sentMessage } from '../messages/outgoing-message.ts';
+import type { SentMessage } from '../messages/outgoing-message.ts';
+import { queueOf, type QueueContext } from '../queues/queue-registry.ts';
+import { outgoingFields, sentFields } from '../shapes.ts';
 
 /** SendMessage: responds once the message is durable. */
 export const sendMessage = operation<QueueContext, SentMessage>({

@@ -1,13 +1,13 @@
-import { missingParameter, SQS_ERRORS } from '../../shared/errors.js';
-import { textMapOf } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import { flatMap, scalar, structure } from '../../wire/shape.js';
-import { TO_SET_QUEUE_ATTRIBUTES } from '../access.js';
-import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.js';
-import { updateQueue } from '../queues/update-queue.js';
-import { checkDeadLetterQueue } from '../redrive/redrive-policy.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { missingParameter, SQS_ERRORS } from '../../shared/errors.ts';
+import { textMapOf } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import { flatMap, scalar, structure } from '../../wire/shape.ts';
+import { TO_SET_QUEUE_ATTRIBUTES } from '../access.ts';
+import { checkAttributes, mergeAttributes } from '../queues/queue-attributes.ts';
+import { updateQueue } from '../queues/update-queue.ts';
+import { checkDeadLetterQueue } from '../redrive/redrive-policy.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 
 /** SetQueueAttributes: changes the registry entry and the channel settings atomically. */
 export const setQueueAttributes = operation<QueueContext>({

@@ -1,13 +1,13 @@
-import { ownerFor } from '../../../kit/delivery/run-as-user.js';
-import { invalidParameterValue, invalidValue, missingParameter } from '../../shared/errors.js';
-import { optionalInteger, optionalText } from '../../shared/calls/input.js';
-import { queueArn } from '../../shared/names.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { TO_START_MOVE_TASK } from '../access.js';
-import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.js';
-import { deadLetterSources } from '../redrive/dead-letter-sources.js';
-import type { SqsContext } from '../context.js';
+import { ownerFor } from '../../../kit/delivery/run-as-user.ts';
+import { invalidParameterValue, invalidValue, missingParameter } from '../../shared/errors.ts';
+import { optionalInteger, optionalText } from '../../shared/calls/input.ts';
+import { queueArn } from '../../shared/names.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { TO_START_MOVE_TASK } from '../access.ts';
+import { moveTaskHandle, queueOfArn } from '../redrive/move-task-handle.ts';
+import { deadLetterSources } from '../redrive/dead-letter-sources.ts';
+import type { SqsContext } from '../context.ts';
 
 const RATE_MAX = 500;
 

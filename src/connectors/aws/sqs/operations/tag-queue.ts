@@ -1,11 +1,11 @@
-import { missingParameter } from '../../shared/errors.js';
-import { textMapOf } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { checkTags, tagMap } from '../queues/queue-tags.js';
-import { updateQueue } from '../queues/update-queue.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { missingParameter } from '../../shared/errors.ts';
+import { textMapOf } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { checkTags, tagMap } from '../queues/queue-tags.ts';
+import { updateQueue } from '../queues/update-queue.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 
 /** TagQueue: adds tags and overwrites the values of existing keys. */
 export const tagQueue = operation<QueueContext>({

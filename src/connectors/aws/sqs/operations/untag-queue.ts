@@ -1,10 +1,10 @@
-import { invalidParameterValue } from '../../shared/errors.js';
-import { textsOf } from '../../shared/calls/input.js';
-import { operation } from '../../shared/calls/operation.js';
-import { flatList, scalar, structure } from '../../wire/shape.js';
-import { onQueue } from '../access.js';
-import { updateQueue } from '../queues/update-queue.js';
-import type { QueueContext } from '../queues/queue-registry.js';
+import { invalidParameterValue } from '../../shared/errors.ts';
+import { textsOf } from '../../shared/calls/input.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { flatList, scalar, structure } from '../../wire/shape.ts';
+import { onQueue } from '../access.ts';
+import { updateQueue } from '../queues/update-queue.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
 
 /** UntagQueue: ignores unknown keys. */
 export const untagQueue = operation<QueueContext>({

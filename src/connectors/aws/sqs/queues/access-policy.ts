@@ -1,16 +1,16 @@
-import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.js';
-import { invalidValue, missingParameter } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import { queueArn } from '../../shared/names.js';
-import type { AwsConfig } from '../../config/config.js';
+import { keepingNumbers, stringifyExactJson } from '../../../../base/exact-json.ts';
+import { invalidValue, missingParameter } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import { queueArn } from '../../shared/names.ts';
+import type { AwsConfig } from '../../config/config.ts';
 import {
   allowStatement,
   statementsOf,
   type Permission,
   type PolicyJson,
-} from '../../shared/access/policy-statements.js';
-import { checkStatements } from './queue-attributes.js';
-import type { Queue } from './queue-registry.js';
+} from '../../shared/access/policy-statements.ts';
+import { checkStatements } from './queue-attributes.ts';
+import type { Queue } from './queue-registry.ts';
 
 const LABEL = /^[A-Za-z0-9_-]{1,80}$/;
 

@@ -1,11 +1,11 @@
-import { logRefusal } from '../../../../base/refusal-log.js';
-import type { Change } from '../../../../core/registry/types.js';
-import { readPage } from '../../../kit/resources/listing.js';
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { AwsError } from '../../wire/error.js';
-import { SQS_POINTS } from '../strict-points.js';
-import type { QueueContext } from './queue-registry.js';
-import type { AwsContext } from '../../shared/context.js';
+import { logRefusal } from '../../../../base/refusal-log.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import { readPage } from '../../../kit/resources/listing.ts';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { AwsError } from '../../wire/error.ts';
+import { SQS_POINTS } from '../strict-points.ts';
+import type { QueueContext } from './queue-registry.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** Registry kind for recently deleted queues, keyed by name, whose names cannot be reused yet. */
 export const DELETED_KIND = 'aws.deleted-queue';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { AwsError } from '../../wire/error.js';
-import { checkAttributes, effectiveAttributes, mergeAttributes, settingsOf } from './queue-attributes.js';
+import { AwsError } from '../../wire/error.ts';
+import { checkAttributes, effectiveAttributes, mergeAttributes, settingsOf } from './queue-attributes.ts';
 
 function code(run: () => unknown): string {
   try {

@@ -1,17 +1,17 @@
-import { isJsonTooDeep } from '../../../../base/json-depth.js';
-import { tryParseJson } from '../../../../base/json.js';
-import type { QueueSettings } from '../../../../core/queue-types.js';
-import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
-import { GROUP_SEPARATOR, queueChannel, queueNameOfArn } from '../../shared/names.js';
-import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import { AwsError } from '../../wire/error.js';
-import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.js';
+import { isJsonTooDeep } from '../../../../base/json-depth.ts';
+import { tryParseJson } from '../../../../base/json.ts';
+import type { QueueSettings } from '../../../../core/queue-types.ts';
+import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.ts';
+import { GROUP_SEPARATOR, queueChannel, queueNameOfArn } from '../../shared/names.ts';
+import { prefixOfKey } from '../../../kit/access/namespaces.ts';
+import { AwsError } from '../../wire/error.ts';
+import { readRedriveAllowPolicy, readRedrivePolicy } from '../redrive/redrive-policy.ts';
 import {
   type QUEUE_ATTRIBUTES,
   QUEUE_ATTRIBUTES_BY_NAME,
   type QueueAttribute,
   type QueueAttributeName,
-} from '../../config/queue-attribute-table.js';
+} from '../../config/queue-attribute-table.ts';
 
 /** How long a deduplication id is remembered. */
 export const DEDUP_WINDOW_MS = 5 * 60 * 1000;

@@ -1,10 +1,10 @@
-import type { Change } from '../../../../core/registry/types.js';
-import { operation, type Operation } from '../../shared/calls/operation.js';
-import { onQueue } from '../access.js';
-import { blockName } from './deleted-queues.js';
-import { MOVE_TASKS_KIND } from '../redrive/move-tasks.js';
-import { QUEUE_KIND, queueOf, type QueueContext } from './queue-registry.js';
-import { queueUrlOnly } from '../shapes.js';
+import type { Change } from '../../../../core/registry/types.ts';
+import { operation, type Operation } from '../../shared/calls/operation.ts';
+import { onQueue } from '../access.ts';
+import { blockName } from './deleted-queues.ts';
+import { MOVE_TASKS_KIND } from '../redrive/move-tasks.ts';
+import { QUEUE_KIND, queueOf, type QueueContext } from './queue-registry.ts';
+import { queueUrlOnly } from '../shapes.ts';
 
 /** SQS's DeleteQueue. Only the admin API can ask for `ifEmpty`. */
 export function queueDeletion(ifEmpty: boolean): Operation<QueueContext> {

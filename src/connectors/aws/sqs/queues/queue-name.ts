@@ -1,5 +1,5 @@
-import { invalidParameterValue, missingParameter } from '../../shared/errors.js';
-import { FIFO_SUFFIX } from '../../shared/names.js';
+import { invalidParameterValue, missingParameter } from '../../shared/errors.ts';
+import { FIFO_SUFFIX } from '../../shared/names.ts';
 
 const NAME_CHARS_MAX = 80;
 const NAME = /^[A-Za-z0-9_-]+$/;

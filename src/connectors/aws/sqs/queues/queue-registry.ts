@@ -1,13 +1,13 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.js';
-import { missingParameter, queueDoesNotExist } from '../../shared/errors.js';
-import { optionalText } from '../../shared/calls/input.js';
-import { queueChannel } from '../../shared/names.js';
-import { queueKeyOfUrl } from '../../shared/urls.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { effectiveAttribute, numericAttribute, type QueueAttributes } from './queue-attributes.js';
-import { RecentQueues } from './strict-checks.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.ts';
+import { missingParameter, queueDoesNotExist } from '../../shared/errors.ts';
+import { optionalText } from '../../shared/calls/input.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { queueKeyOfUrl } from '../../shared/urls.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { effectiveAttribute, numericAttribute, type QueueAttributes } from './queue-attributes.ts';
+import { RecentQueues } from './strict-checks.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 export const QUEUE_KIND = 'aws.queue';
 /** The most messages that one receive returns. */

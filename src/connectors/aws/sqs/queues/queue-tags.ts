@@ -1,5 +1,5 @@
-import { invalidParameterValue } from '../../shared/errors.js';
-import { scalar, type MapShape } from '../../wire/shape.js';
+import { invalidParameterValue } from '../../shared/errors.ts';
+import { scalar, type MapShape } from '../../wire/shape.ts';
 
 const TAGS_MAX = 50;
 const KEY_CHARS_MAX = 128;

@@ -1,9 +1,9 @@
-import type { Clock } from '../../../../base/clock.js';
-import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { InternalSubscriptionCreation } from '../../../kit/resources/attach-subscriptions.js';
-import { FIFO_SUFFIX, queueChannel } from '../../shared/names.js';
-import { settingsOf } from './queue-attributes.js';
-import { QUEUE_KIND, type QueueRecord } from './queue-registry.js';
+import type { Clock } from '../../../../base/clock.ts';
+import { prefixOfKey } from '../../../kit/access/namespaces.ts';
+import type { InternalSubscriptionCreation } from '../../../kit/resources/attach-subscriptions.ts';
+import { FIFO_SUFFIX, queueChannel } from '../../shared/names.ts';
+import { settingsOf } from './queue-attributes.ts';
+import { QUEUE_KIND, type QueueRecord } from './queue-registry.ts';
 
 /** The longest retention that SQS allows, in seconds. */
 const RETENTION = { MessageRetentionPeriod: '1209600' };

@@ -1,10 +1,10 @@
-import { tryParseObject } from '../../../../base/json.js';
-import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
-import { allowsSender } from '../../shared/access/policy-evaluation.js';
-import { queueArn } from '../../shared/names.js';
-import { SQS_POINTS } from '../strict-points.js';
-import type { Queue } from './queue-registry.js';
-import type { AwsContext } from '../../shared/context.js';
+import { tryParseObject } from '../../../../base/json.ts';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { allowsSender } from '../../shared/access/policy-evaluation.ts';
+import { queueArn } from '../../shared/names.ts';
+import { SQS_POINTS } from '../strict-points.ts';
+import type { Queue } from './queue-registry.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** The senders that are remembered for one queue. */
 const SENDERS_MAX = 1_000;

@@ -1,14 +1,14 @@
-import { isObject, tryParseObject } from '../../../../base/json.js';
-import { statementsOf } from '../../shared/access/policy-statements.js';
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { queueChannel } from '../../shared/names.js';
-import { AwsError } from '../../wire/error.js';
-import { SQS_POINTS } from '../strict-points.js';
-import type { AwsContext } from '../../shared/context.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { isFromAwsClient } from '../../shared/lenience.js';
-import type { QueueAttributes } from './queue-attributes.js';
-import type { Queue, QueueContext, QueueRecord } from './queue-registry.js';
+import { isObject, tryParseObject } from '../../../../base/json.ts';
+import { statementsOf } from '../../shared/access/policy-statements.ts';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { queueChannel } from '../../shared/names.ts';
+import { AwsError } from '../../wire/error.ts';
+import { SQS_POINTS } from '../strict-points.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { isFromAwsClient } from '../../shared/lenience.ts';
+import type { QueueAttributes } from './queue-attributes.ts';
+import type { Queue, QueueContext, QueueRecord } from './queue-registry.ts';
 
 const PRINCIPALS_MAX = 50;
 const CONDITIONS_MAX = 10;

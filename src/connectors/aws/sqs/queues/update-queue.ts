@@ -1,13 +1,13 @@
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { Call } from '../../shared/calls/operation.js';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import type { Call } from '../../shared/calls/operation.ts';
 import {
   numericAttribute,
   settingsBehindAlias,
   settingsOf,
   type QueueAttributes,
-} from './queue-attributes.js';
-import { QUEUE_KIND, queueOf, type QueueContext, type Queue, type QueueRecord } from './queue-registry.js';
-import { checkPolicyQuotas, formerScopeOf } from './strict-checks.js';
+} from './queue-attributes.ts';
+import { QUEUE_KIND, queueOf, type QueueContext, type Queue, type QueueRecord } from './queue-registry.ts';
+import { checkPolicyQuotas, formerScopeOf } from './strict-checks.ts';
 
 /** Updates the record of the request's queue by compare-and-set, together with its channel settings. */
 export async function updateQueue(

@@ -1,7 +1,7 @@
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { AwsError } from '../../wire/error.js';
-import type { MessageAttribute } from '../../wire/message-attributes.js';
-import { isQueueAttributeName } from '../queues/queue-attributes.js';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { AwsError } from '../../wire/error.ts';
+import type { MessageAttribute } from '../../wire/message-attributes.ts';
+import { isQueueAttributeName } from '../queues/queue-attributes.ts';
 
 const SYSTEM_NAMES: ReadonlySet<string> = new Set([
   'All',

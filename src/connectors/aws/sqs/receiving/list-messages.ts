@@ -1,8 +1,8 @@
-import type { Delivery, PeekedMessage, PeekOptions } from '../../../../core/queue-types.js';
-import type { Queue } from '../queues/queue-registry.js';
-import { readSystemSelection } from './attribute-selection.js';
-import { ReceivedMessage } from './received-message.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { Delivery, PeekedMessage, PeekOptions } from '../../../../core/queue-types.ts';
+import type { Queue } from '../queues/queue-registry.ts';
+import { readSystemSelection } from './attribute-selection.ts';
+import { ReceivedMessage } from './received-message.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 /** Limits on the listed messages of each state: visible, in flight and delayed. */
 const LISTED_MAX = 10_000;

@@ -1,9 +1,9 @@
-import { batchResult, failedEntry, readBatch } from '../../shared/calls/batch.js';
-import type { BatchResult, FailedEntry } from '../../shared/calls/batch.js';
-import { toAwsError, SQS_ERRORS } from '../../shared/errors.js';
-import type { Input } from '../../shared/calls/input.js';
-import type { Call } from '../../shared/calls/operation.js';
-import type { AwsError } from '../../wire/error.js';
+import { batchResult, failedEntry, readBatch } from '../../shared/calls/batch.ts';
+import type { BatchResult, FailedEntry } from '../../shared/calls/batch.ts';
+import { toAwsError, SQS_ERRORS } from '../../shared/errors.ts';
+import type { Input } from '../../shared/calls/input.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import type { AwsError } from '../../wire/error.ts';
 
 /** Reads a batch and acts on its valid entries. An invalid entry fails alone. `act` returns errors by index. */
 export async function runReceiptBatch<T>(

@@ -1,13 +1,13 @@
-import { SQS_ERRORS, missingParameter, invalidValue, toAwsError } from '../../shared/errors.js';
-import { optionalText, type Input } from '../../shared/calls/input.js';
-import { GROUP_SEPARATOR } from '../../shared/names.js';
-import type { Call } from '../../shared/calls/operation.js';
-import type { LeaseToken } from '../../../../core/queue-types.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { AwsError } from '../../wire/error.js';
-import { decodeReceiptHandle } from '../../wire/receipt-handle.js';
-import type { Queue } from '../queues/queue-registry.js';
-import type { SqsContext } from '../context.js';
+import { SQS_ERRORS, missingParameter, invalidValue, toAwsError } from '../../shared/errors.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
+import { GROUP_SEPARATOR } from '../../shared/names.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import type { LeaseToken } from '../../../../core/queue-types.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { AwsError } from '../../wire/error.ts';
+import { decodeReceiptHandle } from '../../wire/receipt-handle.ts';
+import type { Queue } from '../queues/queue-registry.ts';
+import type { SqsContext } from '../context.ts';
 
 /** A decoded receipt handle that belongs to the queue. */
 export interface Receipt {

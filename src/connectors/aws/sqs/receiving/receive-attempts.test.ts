@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import type { Delivery } from '../../../../core/queue-types.js';
-import { ReceiveAttempts } from './receive-attempts.js';
-import type { Received } from './receive-attempts.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import { ReceiveAttempts } from './receive-attempts.ts';
+import type { Received } from './receive-attempts.ts';
 
 const MINUTE_MS = 60_000;
 

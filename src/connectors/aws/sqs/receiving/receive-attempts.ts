@@ -1,5 +1,5 @@
-import { LinkedMap } from '../../../../base/linked-map.js';
-import type { Delivery, LeaseToken } from '../../../../core/queue-types.js';
+import { LinkedMap } from '../../../../base/linked-map.ts';
+import type { Delivery, LeaseToken } from '../../../../core/queue-types.ts';
 
 /** How long a receive can be repeated with the same attempt id. */
 const REPLAY_MS = 5 * 60 * 1000;

@@ -1,15 +1,15 @@
-import type { Delivery } from '../../../../core/queue-types.js';
-import type { Pieces } from '../../../../transport/http1/pieces.js';
-import { groupOfChannel, queueArnOfChannel } from '../../shared/names.js';
-import { keyOfArn } from '../../shared/namespaces.js';
-import type { AwsConfig } from '../../config/config.js';
-import { attributesMd5, type MessageAttribute } from '../../wire/message-attributes.js';
-import { encodeReceiptHandle } from '../../wire/receipt-handle.js';
-import { isSelected, type AttributeSelection, type SystemSelection } from './attribute-selection.js';
-import type { Queue } from '../queues/queue-registry.js';
-import { deadLetterQueueOf } from '../redrive/redrive-policy.js';
-import { sequenceNumber } from '../messages/sequence-number.js';
-import { dedupIdOf, sqsViewOf, type SqsView } from '../messages/sqs-view.js';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import type { Pieces } from '../../../../transport/http1/pieces.ts';
+import { groupOfChannel, queueArnOfChannel } from '../../shared/names.ts';
+import { keyOfArn } from '../../shared/namespaces.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import { attributesMd5, type MessageAttribute } from '../../wire/message-attributes.ts';
+import { encodeReceiptHandle } from '../../wire/receipt-handle.ts';
+import { isSelected, type AttributeSelection, type SystemSelection } from './attribute-selection.ts';
+import type { Queue } from '../queues/queue-registry.ts';
+import { deadLetterQueueOf } from '../redrive/redrive-policy.ts';
+import { sequenceNumber } from '../messages/sequence-number.ts';
+import { dedupIdOf, sqsViewOf, type SqsView } from '../messages/sqs-view.ts';
 
 /** A message in a ReceiveMessage response. */
 export class ReceivedMessage {

@@ -1,4 +1,4 @@
-import { realTime, type Clock } from '../../../../base/clock.js';
+import { realTime, type Clock } from '../../../../base/clock.ts';
 
 /** A client may close its side of the connection right after its request, and still read the response. One that gives up has waited longer. */
 const GIVES_UP_AFTER_MS_MIN = 100;

@@ -1,13 +1,13 @@
-import type { Settlement, LeaseToken } from '../../../../core/queue-types.js';
-import { invalidValue, missingParameter } from '../../shared/errors.js';
-import { optionalInteger, type Input } from '../../shared/calls/input.js';
-import type { Call } from '../../shared/calls/operation.js';
-import type { AwsError } from '../../wire/error.js';
-import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.js';
-import type { Queue } from '../queues/queue-registry.js';
-import { readReceipt, type Receipt } from './receipt.js';
-import type { SqsContext } from '../context.js';
-import type { AwsContext } from '../../shared/context.js';
+import type { Settlement, LeaseToken } from '../../../../core/queue-types.ts';
+import { invalidValue, missingParameter } from '../../shared/errors.ts';
+import { optionalInteger, type Input } from '../../shared/calls/input.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import type { AwsError } from '../../wire/error.ts';
+import { QUEUE_ATTRIBUTES } from '../../config/queue-attribute-table.ts';
+import type { Queue } from '../queues/queue-registry.ts';
+import { readReceipt, type Receipt } from './receipt.ts';
+import type { SqsContext } from '../context.ts';
+import type { AwsContext } from '../../shared/context.ts';
 
 const VISIBILITY_SECONDS_MAX = QUEUE_ATTRIBUTES.VisibilityTimeout.max;
 

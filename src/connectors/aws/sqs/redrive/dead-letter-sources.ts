@@ -1,6 +1,6 @@
-import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../../core/registry/types.js';
-import { QUEUE_KIND, type QueueRecord } from '../queues/queue-registry.js';
-import { deadLetterQueueOf } from './redrive-policy.js';
+import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../../core/registry/types.ts';
+import { QUEUE_KIND, type QueueRecord } from '../queues/queue-registry.ts';
+import { deadLetterQueueOf } from './redrive-policy.ts';
 
 const BY_DEAD_LETTER_QUEUE: RegistryIndex = {
   kind: QUEUE_KIND,

@@ -1,8 +1,8 @@
-import type { RegistryView } from '../../../../core/registry/types.js';
-import type { RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import { queueNeed } from '../../shared/access/requirements.js';
-import { deadLetterSources } from './dead-letter-sources.js';
-import type { MoveTask } from './move-tasks.js';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import type { RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import { queueNeed } from '../../shared/access/requirements.ts';
+import { deadLetterSources } from './dead-letter-sources.ts';
+import type { MoveTask } from './move-tasks.ts';
 
 /** Without a destination, each message returns to the queue it came from. */
 export function moveRunAs(

@@ -1,16 +1,16 @@
-import { type PauseState, pauseReason } from '../../../kit/delivery/run-as-user.js';
-import { StepLoop } from '../../../kit/delivery/step-loop.js';
-import { channelName, type ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { Delivery } from '../../../../core/queue-types.js';
-import { need } from '../../../kit/access/declarations.js';
-import { SQS_ERRORS } from '../../shared/errors.js';
-import { groupOfChannel, queueChannel } from '../../shared/names.js';
-import { groupPlace } from '../messages/message-group-channel.js';
-import type { MoveTask, MoveTaskStatus, RunningMove } from './move-tasks.js';
-import { noRoomText, roomForMove, type TakeRoom } from '../../../kit/delivery/room.js';
-import type { QueueContext } from '../queues/queue-registry.js';
-import { requeue } from '../../../../core/lease-ends.js';
+import { type PauseState, pauseReason } from '../../../kit/delivery/run-as-user.ts';
+import { StepLoop } from '../../../kit/delivery/step-loop.ts';
+import { channelName, type ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import { need } from '../../../kit/access/declarations.ts';
+import { SQS_ERRORS } from '../../shared/errors.ts';
+import { groupOfChannel, queueChannel } from '../../shared/names.ts';
+import { groupPlace } from '../messages/message-group-channel.ts';
+import type { MoveTask, MoveTaskStatus, RunningMove } from './move-tasks.ts';
+import { noRoomText, roomForMove, type TakeRoom } from '../../../kit/delivery/room.ts';
+import type { QueueContext } from '../queues/queue-registry.ts';
+import { requeue } from '../../../../core/lease-ends.ts';
 
 /** Limits on the messages and body bytes moved in one step. */
 const STEP_MESSAGES_MAX = 100;

@@ -1,10 +1,10 @@
-import { tryParseObject } from '../../../../base/json.js';
-import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.js';
-import { queueKeyOfArn } from '../../shared/names.js';
-import type { AwsConfig } from '../../config/config.js';
-import type { Call } from '../../shared/calls/operation.js';
-import { AwsError } from '../../wire/error.js';
-import type { Queue, QueueContext } from '../queues/queue-registry.js';
+import { tryParseObject } from '../../../../base/json.ts';
+import { invalidParameterValue, SQS_ERRORS } from '../../shared/errors.ts';
+import { queueKeyOfArn } from '../../shared/names.ts';
+import type { AwsConfig } from '../../config/config.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import { AwsError } from '../../wire/error.ts';
+import type { Queue, QueueContext } from '../queues/queue-registry.ts';
 
 const HANDLE_CHARS_MAX = 2_048;
 

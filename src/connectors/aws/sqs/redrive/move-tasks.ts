@@ -1,11 +1,11 @@
-import type { PauseState, RunAsUser } from '../../../kit/delivery/run-as-user.js';
-import { Supervisor } from '../../../kit/delivery/supervisor.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { RegistryView } from '../../../../core/registry/types.js';
-import { moveRunAs } from './move-owner.js';
-import { MoveRun } from './move-run.js';
-import { type QueueContext, QUEUE_KIND } from '../queues/queue-registry.js';
-import { queueChannel } from '../../shared/names.js';
+import type { PauseState, RunAsUser } from '../../../kit/delivery/run-as-user.ts';
+import { Supervisor } from '../../../kit/delivery/supervisor.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import { moveRunAs } from './move-owner.ts';
+import { MoveRun } from './move-run.ts';
+import { type QueueContext, QUEUE_KIND } from '../queues/queue-registry.ts';
+import { queueChannel } from '../../shared/names.ts';
 
 export const MOVE_TASKS_KIND = 'aws.move-tasks';
 /** The running task with its count, in the partition of its source queue. */

@@ -1,12 +1,12 @@
-import { isFromAwsClient, isInOtherRegion, refuseUnlessLenient } from '../../shared/lenience.js';
-import { tryParseBoundedObject } from '../../../../base/json-depth.js';
-import { invalidValue, queueDoesNotExist } from '../../shared/errors.js';
-import { queueChannel, queueNameOfArn } from '../../shared/names.js';
-import { keyOfArn } from '../../shared/namespaces.js';
-import { prefixOfKey } from '../../../kit/access/namespaces.js';
-import type { Call } from '../../shared/calls/operation.js';
-import type { Queue, QueueContext } from '../queues/queue-registry.js';
-import { SQS_POINTS } from '../strict-points.js';
+import { isFromAwsClient, isInOtherRegion, refuseUnlessLenient } from '../../shared/lenience.ts';
+import { tryParseBoundedObject } from '../../../../base/json-depth.ts';
+import { invalidValue, queueDoesNotExist } from '../../shared/errors.ts';
+import { queueChannel, queueNameOfArn } from '../../shared/names.ts';
+import { keyOfArn } from '../../shared/namespaces.ts';
+import { prefixOfKey } from '../../../kit/access/namespaces.ts';
+import type { Call } from '../../shared/calls/operation.ts';
+import type { Queue, QueueContext } from '../queues/queue-registry.ts';
+import { SQS_POINTS } from '../strict-points.ts';
 
 const MAX_RECEIVE_COUNT_MAX = 1_000;
 const SOURCE_QUEUES_MAX = 10;

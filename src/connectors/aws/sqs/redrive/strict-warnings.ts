@@ -1,9 +1,9 @@
-import type { Delivery } from '../../../../core/queue-types.js';
-import type { AwsContext } from '../../shared/context.js';
-import { sqsViewOf } from '../messages/sqs-view.js';
-import { numericAttribute } from '../queues/queue-attributes.js';
-import type { Queue } from '../queues/queue-registry.js';
-import { SQS_POINTS } from '../strict-points.js';
+import type { Delivery } from '../../../../core/queue-types.ts';
+import type { AwsContext } from '../../shared/context.ts';
+import { sqsViewOf } from '../messages/sqs-view.ts';
+import { numericAttribute } from '../queues/queue-attributes.ts';
+import type { Queue } from '../queues/queue-registry.ts';
+import { SQS_POINTS } from '../strict-points.ts';
 
 /** The core applies the strict points about dead letters. This tells the user when they matter for a received message. */
 export function warnOfDeadLetter(

@@ -1,6 +1,6 @@
-import { nothing } from '../../../kit/access/declarations.js';
-import { operation } from '../../shared/calls/operation.js';
-import { scalars, structure } from '../../wire/shape.js';
+import { nothing } from '../../../kit/access/declarations.ts';
+import { operation } from '../../shared/calls/operation.ts';
+import { scalars, structure } from '../../wire/shape.ts';
 
 /**
  * GetCallerIdentity: returns the account's root for every caller. Tools call it to learn the account and to test their

@@ -1,5 +1,5 @@
-import type { Operation } from '../../shared/calls/operation.js';
-import { getCallerIdentity } from './get-caller-identity.js';
+import type { Operation } from '../../shared/calls/operation.ts';
+import { getCallerIdentity } from './get-caller-identity.ts';
 
 /** The supported STS operations, by name. */
 export const STS_OPERATIONS: ReadonlyMap<string, Operation> = new Map([

@@ -1,7 +1,7 @@
-import { retried, type Operations } from '../../requests/unary.js';
-import { getIamPolicy } from './get-iam-policy.js';
-import { setIamPolicy } from './set-iam-policy.js';
-import { testIamPermissions } from './test-iam-permissions.js';
+import { retried, type Operations } from '../../requests/unary.ts';
+import { getIamPolicy } from './get-iam-policy.ts';
+import { setIamPolicy } from './set-iam-policy.ts';
+import { testIamPermissions } from './test-iam-permissions.ts';
 
 /** google.iam.v1.IAMPolicy. */
 export const IAM_OPERATIONS: Operations = {

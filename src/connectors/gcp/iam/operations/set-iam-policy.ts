@@ -1,11 +1,11 @@
-import { status } from '../../../../transport/grpc/status-codes.js';
-import { invalidArgument, StatusError } from '../../errors.js';
-import { masked } from '../../requests/field-mask.js';
-import type { GcpServices } from '../../services.js';
-import { checkPolicyStrictly } from '../../strict/request-rules.js';
-import type { SetIamPolicyRequest } from '../../wire/gen/google/iam/v1/iam_policy_pb.js';
-import { PolicySchema, type Policy } from '../../wire/gen/google/iam/v1/policy_pb.js';
-import { policyKey, policyOf, storePolicy } from '../policies.js';
+import { status } from '../../../../transport/grpc/status-codes.ts';
+import { invalidArgument, StatusError } from '../../errors.ts';
+import { masked } from '../../requests/field-mask.ts';
+import type { GcpServices } from '../../services.ts';
+import { checkPolicyStrictly } from '../../strict/request-rules.ts';
+import type { SetIamPolicyRequest } from '../../wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { PolicySchema, type Policy } from '../../wire/gen/google/iam/v1/policy_pb.ts';
+import { policyKey, policyOf, storePolicy } from '../policies.ts';
 
 const VERSIONS: ReadonlySet<number> = new Set([0, 1, 3]);
 const RULE = {

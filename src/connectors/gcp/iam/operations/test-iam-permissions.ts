@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
-import { may } from '../../requests/access.js';
-import type { GcpServices } from '../../services.js';
+import { may } from '../../requests/access.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   TestIamPermissionsResponseSchema,
   type TestIamPermissionsRequest,
   type TestIamPermissionsResponse,
-} from '../../wire/gen/google/iam/v1/iam_policy_pb.js';
-import { meaningOf } from '../permissions.js';
-import { policyKey } from '../policies.js';
+} from '../../wire/gen/google/iam/v1/iam_policy_pb.ts';
+import { meaningOf } from '../permissions.ts';
+import { policyKey } from '../policies.ts';
 
 /**
  * Returns the permissions that the broker's access rules give the caller, or all of them if there

@@ -1,14 +1,14 @@
-import { creationError, precondition, resourceExists } from '../../errors.js';
-import { runChecks } from '../../extensions.js';
-import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
-import { checkTopic, logRetentionMs } from '../../registry/topic-rules.js';
-import { checkNewTopicId, topicChannel } from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { GcpServices } from '../../services.js';
-import { Topic_State, type Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { keepLog } from '../log-retention.js';
-import { topicInternalSubscriptions } from '../internal-subscriptions.js';
+import { creationError, precondition, resourceExists } from '../../errors.ts';
+import { runChecks } from '../../extensions.ts';
+import { TOPIC_KIND, topicRecord } from '../../registry/records.ts';
+import { checkTopic, logRetentionMs } from '../../registry/topic-rules.ts';
+import { checkNewTopicId, topicChannel } from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { GcpServices } from '../../services.ts';
+import { Topic_State, type Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { keepLog } from '../log-retention.ts';
+import { topicInternalSubscriptions } from '../internal-subscriptions.ts';
 
 /**
  * Creates a topic and its log. A log of that name that exists already, filled by other protocols or by an earlier topic,

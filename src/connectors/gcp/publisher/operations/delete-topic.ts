@@ -1,25 +1,25 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { Change, RegistryIndex } from '../../../../core/registry/types.js';
-import { forgetPolicy } from '../../iam/policies.js';
+import type { Change, RegistryIndex } from '../../../../core/registry/types.ts';
+import { forgetPolicy } from '../../iam/policies.ts';
 import {
   SUBSCRIPTION_KIND,
   subscriptionInfo,
   TOPIC_KIND,
   withResource,
   type SubscriptionInfo,
-} from '../../registry/records.js';
-import { queueSettings } from '../../registry/subscription-rules.js';
-import { DELETED_TOPIC, subscriptionChannel, topicChannel } from '../../names/resource-names.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { GcpServices } from '../../services.js';
+} from '../../registry/records.ts';
+import { queueSettings } from '../../registry/subscription-rules.ts';
+import { DELETED_TOPIC, subscriptionChannel, topicChannel } from '../../names/resource-names.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   DeadLetterPolicySchema,
   type DeadLetterPolicy,
   type DeleteTopicRequest,
   type Subscription,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { deleteLogIfAbandoned } from '../abandoned-logs.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { deleteLogIfAbandoned } from '../abandoned-logs.ts';
 
 /** Groups by the topic's id, without its project. */
 const BY_DEAD_LETTER_TOPIC: RegistryIndex = {

@@ -1,15 +1,15 @@
 import { create } from '@bufbuild/protobuf';
-import { isInternalSubscriptionName } from '../../../../core/channel-name.js';
-import { precondition } from '../../errors.js';
-import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.js';
-import { subscriptionChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
-import { checkAttachedStrictly } from '../../strict/request-rules.js';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { precondition } from '../../errors.ts';
+import { SUBSCRIPTION_KIND, withResource } from '../../registry/records.ts';
+import { subscriptionChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
+import { checkAttachedStrictly } from '../../strict/request-rules.ts';
 import {
   DetachSubscriptionResponseSchema,
   type DetachSubscriptionRequest,
   type DetachSubscriptionResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /**
  * Detaches a subscription from its topic. It gets no more messages, and its backlog and message

@@ -1,7 +1,7 @@
-import { resourceName, parseResourceName } from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import type { GcpServices } from '../../services.js';
-import type { GetTopicRequest, Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { resourceName, parseResourceName } from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import type { GcpServices } from '../../services.ts';
+import type { GetTopicRequest, Topic } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Returns a topic, named in the project of the request. */
 export function getTopic(services: GcpServices, request: GetTopicRequest): Topic {

@@ -1,13 +1,13 @@
-import { retried, type Operations } from '../../requests/unary.js';
-import { createTopic } from './create-topic.js';
-import { deleteTopic } from './delete-topic.js';
-import { detachSubscription } from './detach-subscription.js';
-import { getTopic } from './get-topic.js';
-import { listTopicSnapshots } from './list-topic-snapshots.js';
-import { listTopicSubscriptions } from './list-topic-subscriptions.js';
-import { listTopics } from './list-topics.js';
-import { publish } from './publish.js';
-import { updateTopic } from './update-topic.js';
+import { retried, type Operations } from '../../requests/unary.ts';
+import { createTopic } from './create-topic.ts';
+import { deleteTopic } from './delete-topic.ts';
+import { detachSubscription } from './detach-subscription.ts';
+import { getTopic } from './get-topic.ts';
+import { listTopicSnapshots } from './list-topic-snapshots.ts';
+import { listTopicSubscriptions } from './list-topic-subscriptions.ts';
+import { listTopics } from './list-topics.ts';
+import { publish } from './publish.ts';
+import { updateTopic } from './update-topic.ts';
 
 /** google.pubsub.v1.Publisher. */
 export const PUBLISHER_OPERATIONS: Operations = {

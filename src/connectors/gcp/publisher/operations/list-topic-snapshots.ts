@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { pageOfListing } from '../../requests/paging.js';
-import { parseResourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { pageOfListing } from '../../requests/paging.ts';
+import { parseResourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   ListTopicSnapshotsResponseSchema,
   type ListTopicSnapshotsRequest,
   type ListTopicSnapshotsResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Names of the snapshots of a topic, by id, whichever project they are in. */
 export function listTopicSnapshots(

@@ -1,12 +1,12 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../requests/paging.js';
-import { parseResourceName, subscriptionChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { pageOfListing } from '../../requests/paging.ts';
+import { parseResourceName, subscriptionChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   ListTopicSubscriptionsResponseSchema,
   type ListTopicSubscriptionsRequest,
   type ListTopicSubscriptionsResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Names of the subscriptions attached to a topic, by id, whichever project they are in. */
 export function listTopicSubscriptions(

@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../requests/paging.js';
-import { TOPIC_KIND, topicInfo } from '../../registry/records.js';
-import { parseProject, resourceName, topicChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { pageOfListing } from '../../requests/paging.ts';
+import { TOPIC_KIND, topicInfo } from '../../registry/records.ts';
+import { parseProject, resourceName, topicChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   ListTopicsResponseSchema,
   type ListTopicsRequest,
   type ListTopicsResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Lists a project's topics by id. */
 export function listTopics(services: GcpServices, request: ListTopicsRequest): ListTopicsResponse {

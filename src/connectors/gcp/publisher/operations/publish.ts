@@ -1,14 +1,14 @@
-import { reportDroppedByTopic } from '../../messages/message-events.js';
-import { outgoingMessages, type PublishBatch } from '../../messages/message-mapping.js';
-import { PackedPublish } from '../../messages/packed-publish.js';
-import type { TopicInfo } from '../../registry/records.js';
-import { topicChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
-import { checkPublishStrictly } from '../../strict/request-rules.js';
-import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.js';
-import { checkRequest, hasPublishSteps } from '../publish-checks.js';
-import { Slice } from '../../../../base/slices.js';
-import type { OutgoingMessage } from '../../../../core/message.js';
+import { reportDroppedByTopic } from '../../messages/message-events.ts';
+import { outgoingMessages, type PublishBatch } from '../../messages/message-mapping.ts';
+import { PackedPublish } from '../../messages/packed-publish.ts';
+import type { TopicInfo } from '../../registry/records.ts';
+import { topicChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
+import { checkPublishStrictly } from '../../strict/request-rules.ts';
+import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.ts';
+import { checkRequest, hasPublishSteps } from '../publish-checks.ts';
+import { Slice } from '../../../../base/slices.ts';
+import type { OutgoingMessage } from '../../../../core/message.ts';
 
 /** A batch that makes more copies is stored in parts, because writing one entry holds up all other clients. */
 const COPIES_PER_ENTRY = 20_000;

@@ -1,16 +1,16 @@
-import { invalidArgument } from '../../errors.js';
-import { runChecks } from '../../extensions.js';
-import { masked } from '../../requests/field-mask.js';
-import { TOPIC_KIND, topicRecord } from '../../registry/records.js';
-import { checkRegions, checkTopic } from '../../registry/topic-rules.js';
-import { parseResourceName, resourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { invalidArgument } from '../../errors.ts';
+import { runChecks } from '../../extensions.ts';
+import { masked } from '../../requests/field-mask.ts';
+import { TOPIC_KIND, topicRecord } from '../../registry/records.ts';
+import { checkRegions, checkTopic } from '../../registry/topic-rules.ts';
+import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   TopicSchema,
   type Topic,
   type UpdateTopicRequest,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { keepLog } from '../log-retention.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { keepLog } from '../log-retention.ts';
 
 const RULE = {
   request: 'UpdateTopicRequest',

@@ -1,13 +1,13 @@
-import { nextTurn } from '../../../../base/turn.js';
-import { invalidArgument, precondition } from '../../errors.js';
-import type { CommitSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import type { CompiledSchema } from '../compiled-schema.js';
-import { compileRequested, definitionOf } from '../problems.js';
-import { parseSchemaName } from '../names.js';
-import type { SchemaInfo } from '../records.js';
-import { addRevision, requestSchema, type SchemaServices } from '../revisions.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import { schemaView } from '../views.js';
+import { nextTurn } from '../../../../base/turn.ts';
+import { invalidArgument, precondition } from '../../errors.ts';
+import type { CommitSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import type { CompiledSchema } from '../compiled-schema.ts';
+import { compileRequested, definitionOf } from '../problems.ts';
+import { parseSchemaName } from '../names.ts';
+import type { SchemaInfo } from '../records.ts';
+import { addRevision, requestSchema, type SchemaServices } from '../revisions.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import { schemaView } from '../views.ts';
 
 /**
  * Adds a revision. It must have the schema's type and be compatible with all existing revisions. It

@@ -1,10 +1,10 @@
-import { creationError, resourceExists } from '../../errors.js';
-import { checkNewSchemaId, parseProject } from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import type { CreateSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { compileRequested, definitionOf } from '../problems.js';
-import { newRevision, putDefinition, putSchema, requestSchema, type SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+import { creationError, resourceExists } from '../../errors.ts';
+import { checkNewSchemaId, parseProject } from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import type { CreateSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { compileRequested, definitionOf } from '../problems.ts';
+import { newRevision, putDefinition, putSchema, requestSchema, type SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /** Creates a schema with its first revision. The name in the request's schema is ignored. */
 export async function createSchema(services: SchemaServices, request: CreateSchemaRequest): Promise<Schema> {

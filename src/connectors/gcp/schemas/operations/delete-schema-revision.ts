@@ -1,9 +1,9 @@
-import { badArgument, precondition } from '../../errors.js';
-import type { DeleteSchemaRevisionRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { parseSchemaName } from '../names.js';
-import { DEFINITION_KIND, definitionKey } from '../records.js';
-import { putSchema, type SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+import { badArgument, precondition } from '../../errors.ts';
+import type { DeleteSchemaRevisionRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { parseSchemaName } from '../names.ts';
+import { DEFINITION_KIND, definitionKey } from '../records.ts';
+import { putSchema, type SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /**
  * Deletes a revision and returns it. The revision is given in the name (`…@{revision}`) or in the

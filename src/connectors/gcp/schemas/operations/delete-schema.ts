@@ -1,12 +1,12 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { Change, RegistryIndex } from '../../../../core/registry/types.js';
-import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../../registry/records.js';
-import type { DeleteSchemaRequest } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { DELETED_SCHEMA, parseSchemaName } from '../names.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from '../records.js';
-import type { SchemaServices } from '../revisions.js';
+import type { Change, RegistryIndex } from '../../../../core/registry/types.ts';
+import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../../registry/records.ts';
+import type { DeleteSchemaRequest } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { DELETED_SCHEMA, parseSchemaName } from '../names.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from '../records.ts';
+import type { SchemaServices } from '../revisions.ts';
 
 /** Groups by the schema's id, without its project. */
 const BY_SCHEMA: RegistryIndex = {

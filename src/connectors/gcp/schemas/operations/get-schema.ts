@@ -1,7 +1,7 @@
-import { SchemaView, type GetSchemaRequest, type Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { parseSchemaName } from '../names.js';
-import type { SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+import { SchemaView, type GetSchemaRequest, type Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { parseSchemaName } from '../names.ts';
+import type { SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /** Returns a revision of a schema, by default the latest. The basic view omits the definition. */
 export function getSchema({ catalog, schemas }: SchemaServices, request: GetSchemaRequest): Schema {

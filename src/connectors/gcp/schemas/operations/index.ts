@@ -1,15 +1,15 @@
-import { retried, type Operations } from '../../requests/unary.js';
-import { commitSchema } from './commit-schema.js';
-import { createSchema } from './create-schema.js';
-import { deleteSchema } from './delete-schema.js';
-import { deleteSchemaRevision } from './delete-schema-revision.js';
-import { getSchema } from './get-schema.js';
-import { listSchemaRevisions } from './list-schema-revisions.js';
-import { listSchemas } from './list-schemas.js';
-import type { SchemaServices } from '../revisions.js';
-import { rollbackSchema } from './rollback-schema.js';
-import { validateMessage } from './validate-message.js';
-import { validateSchema } from './validate-schema.js';
+import { retried, type Operations } from '../../requests/unary.ts';
+import { commitSchema } from './commit-schema.ts';
+import { createSchema } from './create-schema.ts';
+import { deleteSchema } from './delete-schema.ts';
+import { deleteSchemaRevision } from './delete-schema-revision.ts';
+import { getSchema } from './get-schema.ts';
+import { listSchemaRevisions } from './list-schema-revisions.ts';
+import { listSchemas } from './list-schemas.ts';
+import type { SchemaServices } from '../revisions.ts';
+import { rollbackSchema } from './rollback-schema.ts';
+import { validateMessage } from './validate-message.ts';
+import { validateSchema } from './validate-schema.ts';
 
 /** google.pubsub.v1.SchemaService. */
 export const SCHEMA_OPERATIONS: Operations<SchemaServices> = {

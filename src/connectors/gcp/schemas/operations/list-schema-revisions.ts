@@ -1,14 +1,14 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOf } from '../../requests/paging.js';
+import { pageOf } from '../../requests/paging.ts';
 import {
   ListSchemaRevisionsResponseSchema,
   SchemaView,
   type ListSchemaRevisionsRequest,
   type ListSchemaRevisionsResponse,
-} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { parseSchemaName } from '../names.js';
-import type { SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+} from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { parseSchemaName } from '../names.ts';
+import type { SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /**
  * Exceeds any revision count. Subtracting a revision's index from it gives a page key that sorts

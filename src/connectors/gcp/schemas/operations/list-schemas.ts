@@ -1,15 +1,15 @@
 import { create } from '@bufbuild/protobuf';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { pageOfListing } from '../../requests/paging.js';
-import { parseProject } from '../../names/resource-names.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { pageOfListing } from '../../requests/paging.ts';
+import { parseProject } from '../../names/resource-names.ts';
 import {
   ListSchemasResponseSchema,
   SchemaView,
   type ListSchemasRequest,
   type ListSchemasResponse,
-} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import type { SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+} from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import type { SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /** Lists the latest revisions of a project's schemas by id, without definitions unless the full view is asked for. */
 export function listSchemas(

@@ -1,9 +1,9 @@
-import { badArgument, resourceNotFound } from '../../errors.js';
-import type { RollbackSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { parseSchemaName } from '../names.js';
-import { definitionKey } from '../records.js';
-import { addRevision, type SchemaServices } from '../revisions.js';
-import { schemaView } from '../views.js';
+import { badArgument, resourceNotFound } from '../../errors.ts';
+import type { RollbackSchemaRequest, Schema } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { parseSchemaName } from '../names.ts';
+import { definitionKey } from '../records.ts';
+import { addRevision, type SchemaServices } from '../revisions.ts';
+import { schemaView } from '../views.ts';
 
 /** Adds a revision with the definition of an earlier one. */
 export async function rollbackSchema(

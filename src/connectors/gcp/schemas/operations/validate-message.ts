@@ -1,17 +1,17 @@
 import { create } from '@bufbuild/protobuf';
-import { badArgument } from '../../errors.js';
-import { parseProject } from '../../names/resource-names.js';
+import { badArgument } from '../../errors.ts';
+import { parseProject } from '../../names/resource-names.ts';
 import {
   ValidateMessageResponseSchema,
   type ValidateMessageRequest,
   type ValidateMessageResponse,
-} from '../../wire/gen/google/pubsub/v1/schema_pb.js';
-import { dataEncoding, type CompiledSchema } from '../compiled-schema.js';
-import { checkMatchStrictly, compileRequested, invalidData, matchData } from '../problems.js';
-import { MessageData } from '../../../kit/schemas/message-data.js';
-import { parseSchemaName } from '../names.js';
-import { definitionKey } from '../records.js';
-import type { SchemaServices } from '../revisions.js';
+} from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
+import { dataEncoding, type CompiledSchema } from '../compiled-schema.ts';
+import { checkMatchStrictly, compileRequested, invalidData, matchData } from '../problems.ts';
+import { MessageData } from '../../../kit/schemas/message-data.ts';
+import { parseSchemaName } from '../names.ts';
+import { definitionKey } from '../records.ts';
+import type { SchemaServices } from '../revisions.ts';
 
 /** Validates data against a stored schema, or against one in the request. */
 export function validateMessage(

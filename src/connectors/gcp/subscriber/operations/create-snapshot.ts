@@ -1,28 +1,28 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
-import { requireAccess } from '../../requests/access.js';
-import { creationError, detachedError, precondition, resourceExists } from '../../errors.js';
-import { checkLabels } from '../../requests/labels.js';
-import { snapshotResource } from '../../registry/records.js';
-import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.js';
+import { requireAccess } from '../../requests/access.ts';
+import { creationError, detachedError, precondition, resourceExists } from '../../errors.ts';
+import { checkLabels } from '../../requests/labels.ts';
+import { snapshotResource } from '../../registry/records.ts';
+import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.ts';
 import {
   checkNewSnapshotId,
   parseResourceName,
   resourceName,
   subscriptionChannel,
   topicChannel,
-} from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import type { GcpServices } from '../../services.js';
+} from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   SnapshotSchema,
   type CreateSnapshotRequest,
   type Snapshot,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { saveDirectMessages } from '../direct-messages.js';
-import type { ReplayGrant } from '../../../../core/access/grants.js';
-import { checkNewSnapshotStrictly } from '../../strict/resource-rules.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { saveDirectMessages } from '../direct-messages.ts';
+import type { ReplayGrant } from '../../../../core/access/grants.ts';
+import { checkNewSnapshotStrictly } from '../../strict/resource-rules.ts';
 
 const HOUR_MS = 3600 * 1000;
 

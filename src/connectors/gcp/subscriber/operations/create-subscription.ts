@@ -1,16 +1,16 @@
-import { creationError, resourceExists } from '../../errors.js';
-import { runChecks } from '../../extensions.js';
-import { keepLog } from '../../publisher/log-retention.js';
-import { checkSubscription, withDefaults } from '../../registry/subscription-rules.js';
-import { checkNewSubscriptionId, parseResourceName, resourceName } from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import { nameOfKey } from '../../../kit/access/namespaces.js';
-import { requireAccess } from '../../requests/access.js';
-import type { GcpServices } from '../../services.js';
-import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { requireAcceptedExport } from '../exports.js';
-import { withTopicRetention } from '../subscription-view.js';
-import { subscriptionCreation } from '../subscription-creation.js';
+import { creationError, resourceExists } from '../../errors.ts';
+import { runChecks } from '../../extensions.ts';
+import { keepLog } from '../../publisher/log-retention.ts';
+import { checkSubscription, withDefaults } from '../../registry/subscription-rules.ts';
+import { checkNewSubscriptionId, parseResourceName, resourceName } from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { requireAccess } from '../../requests/access.ts';
+import type { GcpServices } from '../../services.ts';
+import type { Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { requireAcceptedExport } from '../exports.ts';
+import { withTopicRetention } from '../subscription-view.ts';
+import { subscriptionCreation } from '../subscription-creation.ts';
 
 /**
  * Creates a subscription and its queue. An existing queue of that name, such as another protocol's

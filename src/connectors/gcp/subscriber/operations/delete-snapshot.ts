@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { GcpServices } from '../../services.js';
-import type { DeleteSnapshotRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import type { GcpServices } from '../../services.ts';
+import type { DeleteSnapshotRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Deletes a snapshot. Subscriptions that were reset to it are not affected. */
 export async function deleteSnapshot(

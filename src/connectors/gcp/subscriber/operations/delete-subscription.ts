@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { GcpServices } from '../../services.js';
-import type { DeleteSubscriptionRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { removalOf } from '../subscription-changes.js';
+import type { GcpServices } from '../../services.ts';
+import type { DeleteSubscriptionRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { removalOf } from '../subscription-changes.ts';
 
 /** Deletes a subscription with its backlog. The queue behind an alias is another protocol's and stays. */
 export async function deleteSubscription(

@@ -1,6 +1,6 @@
-import { parseResourceName, resourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
-import type { GetSnapshotRequest, Snapshot } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
+import type { GetSnapshotRequest, Snapshot } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Returns a snapshot, named in the project of the request. */
 export function getSnapshot({ snapshots }: GcpServices, request: GetSnapshotRequest): Snapshot {

@@ -1,8 +1,8 @@
-import { parseResourceName } from '../../names/resource-names.js';
-import { noteProject } from '../../names/project-hint.js';
-import type { GcpServices } from '../../services.js';
-import type { GetSubscriptionRequest, Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { shownSubscription } from '../subscription-view.js';
+import { parseResourceName } from '../../names/resource-names.ts';
+import { noteProject } from '../../names/project-hint.ts';
+import type { GcpServices } from '../../services.ts';
+import type { GetSubscriptionRequest, Subscription } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { shownSubscription } from '../subscription-view.ts';
 
 /** Returns a subscription, named in the project of the request. */
 export async function getSubscription(

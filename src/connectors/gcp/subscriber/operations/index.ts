@@ -1,20 +1,20 @@
-import { retried, type Operations, type StreamOperations } from '../../requests/unary.js';
-import { acknowledge } from './acknowledge.js';
-import { createSnapshot } from './create-snapshot.js';
-import { createSubscription } from './create-subscription.js';
-import { deleteSnapshot } from './delete-snapshot.js';
-import { deleteSubscription } from './delete-subscription.js';
-import { getSnapshot } from './get-snapshot.js';
-import { getSubscription } from './get-subscription.js';
-import { listSnapshots } from './list-snapshots.js';
-import { listSubscriptions } from './list-subscriptions.js';
-import { modifyAckDeadline } from './modify-ack-deadline.js';
-import { modifyPushConfig } from './modify-push-config.js';
-import { pull } from './pull.js';
-import { seek } from './seek.js';
-import { streamingPull } from './streaming-pull.js';
-import { updateSnapshot } from './update-snapshot.js';
-import { updateSubscription } from './update-subscription.js';
+import { retried, type Operations, type StreamOperations } from '../../requests/unary.ts';
+import { acknowledge } from './acknowledge.ts';
+import { createSnapshot } from './create-snapshot.ts';
+import { createSubscription } from './create-subscription.ts';
+import { deleteSnapshot } from './delete-snapshot.ts';
+import { deleteSubscription } from './delete-subscription.ts';
+import { getSnapshot } from './get-snapshot.ts';
+import { getSubscription } from './get-subscription.ts';
+import { listSnapshots } from './list-snapshots.ts';
+import { listSubscriptions } from './list-subscriptions.ts';
+import { modifyAckDeadline } from './modify-ack-deadline.ts';
+import { modifyPushConfig } from './modify-push-config.ts';
+import { pull } from './pull.ts';
+import { seek } from './seek.ts';
+import { streamingPull } from './streaming-pull.ts';
+import { updateSnapshot } from './update-snapshot.ts';
+import { updateSubscription } from './update-subscription.ts';
 
 /** google.pubsub.v1.Subscriber: the unary methods. */
 export const SUBSCRIBER_OPERATIONS: Operations = {

@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { pageOfListing } from '../../requests/paging.js';
-import { parseProject, resourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { pageOfListing } from '../../requests/paging.ts';
+import { parseProject, resourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   ListSnapshotsResponseSchema,
   type ListSnapshotsRequest,
   type ListSnapshotsResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Lists a project's snapshots by id. */
 export function listSnapshots(

@@ -1,14 +1,14 @@
 import { create } from '@bufbuild/protobuf';
-import { pageOfListing } from '../../requests/paging.js';
-import { SUBSCRIPTION_KIND, subscriptionInfo } from '../../registry/records.js';
-import { parseProject, subscriptionChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { pageOfListing } from '../../requests/paging.ts';
+import { SUBSCRIPTION_KIND, subscriptionInfo } from '../../registry/records.ts';
+import { parseProject, subscriptionChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   ListSubscriptionsResponseSchema,
   type ListSubscriptionsRequest,
   type ListSubscriptionsResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { shownSubscription } from '../subscription-view.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { shownSubscription } from '../subscription-view.ts';
 
 /** Lists a project's subscriptions by id. */
 export function listSubscriptions(

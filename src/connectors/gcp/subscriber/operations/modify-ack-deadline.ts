@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { GcpServices } from '../../services.js';
-import { checkAckRequestStrictly, checkAttachedStrictly } from '../../strict/request-rules.js';
-import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.js';
-import { ackFailure, modifyAckDeadlines, requireAckIds } from '../settle.js';
+import type { GcpServices } from '../../services.ts';
+import { checkAckRequestStrictly, checkAttachedStrictly } from '../../strict/request-rules.ts';
+import type { ModifyAckDeadlineRequestView } from '../../wire/acknowledge.ts';
+import { ackFailure, modifyAckDeadlines, requireAckIds } from '../settle.ts';
 
 export async function modifyAckDeadline(
   services: GcpServices,

@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { GcpServices } from '../../services.js';
-import { PushConfigSchema, type ModifyPushConfigRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { storeSubscription } from '../subscription-changes.js';
+import type { GcpServices } from '../../services.ts';
+import { PushConfigSchema, type ModifyPushConfigRequest } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { storeSubscription } from '../subscription-changes.ts';
 
 /**
  * Sets a subscription's push endpoint. An empty config makes it a pull subscription. The backlog is

@@ -1,20 +1,20 @@
-import { logRefusal } from '../../../../base/refusal-log.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { Delivery, Receiver } from '../../../../core/queue-types.js';
-import { timeoutMs } from '../../../../transport/grpc/timeout.js';
-import { GCP_LIMITS } from '../../config.js';
-import { badArgument, resourceNotFound } from '../../errors.js';
-import { reportHanded } from '../../messages/message-events.js';
-import { hasTransforms } from '../../messages/prepare-delivery.js';
-import type { GcpServices } from '../../services.js';
-import { requireDeliverable } from '../../transforms/transforms-off.js';
-import type { CallEvents } from '../../requests/unary.js';
-import type { PullRequestView } from '../../wire/acknowledge.js';
-import { encodeDeliveries, transformed } from '../received.js';
-import { settle } from '../settle.js';
-import type { LiveSubscription } from '../subscriptions.js';
-import { takingFrom } from '../../../../transport/net/consumer-connection.js';
-import { requeue } from '../../../../core/lease-ends.js';
+import { logRefusal } from '../../../../base/refusal-log.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { Delivery, Receiver } from '../../../../core/queue-types.ts';
+import { timeoutMs } from '../../../../transport/grpc/timeout.ts';
+import { GCP_LIMITS } from '../../config.ts';
+import { badArgument, resourceNotFound } from '../../errors.ts';
+import { reportHanded } from '../../messages/message-events.ts';
+import { hasTransforms } from '../../messages/prepare-delivery.ts';
+import type { GcpServices } from '../../services.ts';
+import { requireDeliverable } from '../../transforms/transforms-off.ts';
+import type { CallEvents } from '../../requests/unary.ts';
+import type { PullRequestView } from '../../wire/acknowledge.ts';
+import { encodeDeliveries, transformed } from '../received.ts';
+import { settle } from '../settle.ts';
+import type { LiveSubscription } from '../subscriptions.ts';
+import { takingFrom } from '../../../../transport/net/consumer-connection.ts';
+import { requeue } from '../../../../core/lease-ends.ts';
 
 const NO_TRAILER = new Uint8Array(0);
 

@@ -1,20 +1,20 @@
 import { create } from '@bufbuild/protobuf';
 import { timestampMs } from '@bufbuild/protobuf/wkt';
-import { BrokerError } from '../../../../core/errors.js';
-import type { RewindRequest } from '../../../../core/log-types.js';
-import { detachedError, invalidArgument, precondition } from '../../errors.js';
-import { routeOf } from '../../registry/catalog.js';
-import type { SnapshotInfo, SubscriptionInfo } from '../../registry/records.js';
-import { retentionMs } from '../../registry/topic-rules.js';
-import { runsHave } from '../../registry/unacked.js';
-import { topicChannel } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { RewindRequest } from '../../../../core/log-types.ts';
+import { detachedError, invalidArgument, precondition } from '../../errors.ts';
+import { routeOf } from '../../registry/catalog.ts';
+import type { SnapshotInfo, SubscriptionInfo } from '../../registry/records.ts';
+import { retentionMs } from '../../registry/topic-rules.ts';
+import { runsHave } from '../../registry/unacked.ts';
+import { topicChannel } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   SeekResponseSchema,
   type SeekRequest,
   type SeekResponse,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { restoreDirectMessages } from '../direct-messages.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { restoreDirectMessages } from '../direct-messages.ts';
 
 type Wanted = Pick<RewindRequest, 'wants' | 'keeps'>;
 

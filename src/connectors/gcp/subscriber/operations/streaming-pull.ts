@@ -1,14 +1,14 @@
-import { requireAccess } from '../../requests/access.js';
-import { GCP_LIMITS } from '../../config.js';
-import { badAckDeadline, invalidArgument, statusOf } from '../../errors.js';
-import type { GcpServices } from '../../services.js';
-import { requireDeliverable } from '../../transforms/transforms-off.js';
-import { ackIdCount, type AckIdList } from '../../wire/acknowledge.js';
-import type { StreamingPullRequestView } from '../../wire/streaming-pull.js';
-import { acknowledgeConfirmation, modifyConfirmation } from '../confirmations.js';
-import { PullStream, type StreamingPullCall } from '../pull-stream.js';
-import { acknowledgeIds, modifyAckDeadlines } from '../settle.js';
-import type { LiveSubscription } from '../subscriptions.js';
+import { requireAccess } from '../../requests/access.ts';
+import { GCP_LIMITS } from '../../config.ts';
+import { badAckDeadline, invalidArgument, statusOf } from '../../errors.ts';
+import type { GcpServices } from '../../services.ts';
+import { requireDeliverable } from '../../transforms/transforms-off.ts';
+import { ackIdCount, type AckIdList } from '../../wire/acknowledge.ts';
+import type { StreamingPullRequestView } from '../../wire/streaming-pull.ts';
+import { acknowledgeConfirmation, modifyConfirmation } from '../confirmations.ts';
+import { PullStream, type StreamingPullCall } from '../pull-stream.ts';
+import { acknowledgeIds, modifyAckDeadlines } from '../settle.ts';
+import type { LiveSubscription } from '../subscriptions.ts';
 
 /**
  * StreamingPull. The first request names the subscription and sets flow control. Later requests

@@ -1,16 +1,16 @@
 import { timestampMs } from '@bufbuild/protobuf/wkt';
-import { invalidArgument } from '../../errors.js';
-import { masked } from '../../requests/field-mask.js';
-import { checkLabels } from '../../requests/labels.js';
-import { SNAPSHOT_KIND, snapshotResource } from '../../registry/records.js';
-import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.js';
-import { parseResourceName, resourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { invalidArgument } from '../../errors.ts';
+import { masked } from '../../requests/field-mask.ts';
+import { checkLabels } from '../../requests/labels.ts';
+import { SNAPSHOT_KIND, snapshotResource } from '../../registry/records.ts';
+import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.ts';
+import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   SnapshotSchema,
   type Snapshot,
   type UpdateSnapshotRequest,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 
 const RULE = { request: 'UpdateSnapshotRequest', mutable: new Set(['labels', 'expire_time']) };
 

@@ -1,14 +1,14 @@
-import { invalidArgument } from '../../errors.js';
-import { masked } from '../../requests/field-mask.js';
-import { parseResourceName, resourceName } from '../../names/resource-names.js';
-import type { GcpServices } from '../../services.js';
+import { invalidArgument } from '../../errors.ts';
+import { masked } from '../../requests/field-mask.ts';
+import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import type { GcpServices } from '../../services.ts';
 import {
   SubscriptionSchema,
   type Subscription,
   type UpdateSubscriptionRequest,
-} from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
-import { storeSubscription } from '../subscription-changes.js';
-import { withTopicRetention } from '../subscription-view.js';
+} from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { storeSubscription } from '../subscription-changes.ts';
+import { withTopicRetention } from '../subscription-view.ts';
 
 const RULE = {
   request: 'UpdateSubscriptionRequest',

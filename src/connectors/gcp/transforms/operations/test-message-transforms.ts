@@ -1,17 +1,17 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { status } from '../../../../transport/grpc/status-codes.js';
-import { badArgument, invalidArgument } from '../../errors.js';
-import { parseProject } from '../../names/resource-names.js';
-import type { MessageTransform, PubsubMessage } from '../../wire/gen/google/pubsub/v1/pubsub_pb.js';
+import { status } from '../../../../transport/grpc/status-codes.ts';
+import { badArgument, invalidArgument } from '../../errors.ts';
+import { parseProject } from '../../names/resource-names.ts';
+import type { MessageTransform, PubsubMessage } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 import {
   TestMessageTransformsResponseSchema,
   type TestMessageTransformsRequest,
   type TestMessageTransformsResponse,
   type TransformedMessageSchema,
-} from '../../wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import { transformSteps, type TransformOutcome } from '../message-transformer.js';
-import type { TransformServices } from '../services.js';
-import { requireTransforms } from '../transform-check.js';
+} from '../../wire/gen/polymq/pubsub/v1/message_transforms_pb.ts';
+import { transformSteps, type TransformOutcome } from '../message-transformer.ts';
+import type { TransformServices } from '../services.ts';
+import { requireTransforms } from '../transform-check.ts';
 
 /** Shows what transforms would make of a message, one after the other, up to the one that filters it or fails. */
 export async function testMessageTransforms(

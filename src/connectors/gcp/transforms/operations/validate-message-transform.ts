@@ -1,13 +1,13 @@
 import { create } from '@bufbuild/protobuf';
-import { badArgument } from '../../errors.js';
-import { parseProject } from '../../names/resource-names.js';
+import { badArgument } from '../../errors.ts';
+import { parseProject } from '../../names/resource-names.ts';
 import {
   ValidateMessageTransformResponseSchema,
   type ValidateMessageTransformRequest,
   type ValidateMessageTransformResponse,
-} from '../../wire/gen/polymq/pubsub/v1/message_transforms_pb.js';
-import type { TransformServices } from '../services.js';
-import { requireTransforms } from '../transform-check.js';
+} from '../../wire/gen/polymq/pubsub/v1/message_transforms_pb.ts';
+import type { TransformServices } from '../services.ts';
+import { requireTransforms } from '../transform-check.ts';
 
 /** Says whether a transform could be part of a topic or subscription; stores nothing. */
 export async function validateMessageTransform(

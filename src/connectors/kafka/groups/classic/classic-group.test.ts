@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { GroupWorld, outcomeOf } from '../../../../../test/support/kafka/group-world.js';
-import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.js';
-import { encodeSubscription } from '../../wire/consumer-protocol.js';
-import { GROUP_LIMITS } from '../limits.js';
-import type { JoinRequest, JoinResult } from './member.js';
+import { GroupWorld, outcomeOf } from '../../../../../test/support/kafka/group-world.ts';
+import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.ts';
+import { encodeSubscription } from '../../wire/consumer-protocol.ts';
+import { GROUP_LIMITS } from '../limits.ts';
+import type { JoinRequest, JoinResult } from './member.ts';
 
 const SESSION_MS = 10_000;
 const REBALANCE_MS = 30_000;

@@ -1,5 +1,5 @@
-import { deferred } from '../../../../base/deferred.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { deferred } from '../../../../base/deferred.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 import {
   fencedInstance,
   unknownMember,
@@ -9,9 +9,9 @@ import {
   type GroupSummary,
   type Leaver,
   type Membership,
-} from '../group.js';
-import { groupIsFull } from '../limits.js';
-import type { GroupRecord, StoredGroup } from '../stored-groups.js';
+} from '../group.ts';
+import { groupIsFull } from '../limits.ts';
+import type { GroupRecord, StoredGroup } from '../stored-groups.ts';
 import {
   describeMember,
   hasSameProtocols,
@@ -23,8 +23,8 @@ import {
   type StoredMember,
   type SyncRequest,
   type SyncResult,
-} from './member.js';
-import { rebalanceInProgress, Rebalancer } from './rebalancer.js';
+} from './member.ts';
+import { rebalanceInProgress, Rebalancer } from './rebalancer.ts';
 
 /** The versions of JoinGroup from which a new member must come back with its id, and a leader can be told not to assign. */
 const MEMBER_ID_REQUIRED_FROM = 4;

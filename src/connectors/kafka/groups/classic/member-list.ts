@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../../../base/clock.js';
-import { peerTimeout } from '../../../../base/peer-timeout.js';
-import { fencedInstance, notCoordinator, unknownMember, type Membership } from '../group.js';
-import { GROUP_LIMITS } from '../limits.js';
-import { metadataBytesOf, metadataOf, refuseWaiting, type JoinRequest, type Member } from './member.js';
+import type { Clock, Timer } from '../../../../base/clock.ts';
+import { peerTimeout } from '../../../../base/peer-timeout.ts';
+import { fencedInstance, notCoordinator, unknownMember, type Membership } from '../group.ts';
+import { GROUP_LIMITS } from '../limits.ts';
+import { metadataBytesOf, metadataOf, refuseWaiting, type JoinRequest, type Member } from './member.ts';
 
 /** The members of a classic group, with their sessions. */
 export class MemberList {

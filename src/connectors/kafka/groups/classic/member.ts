@@ -1,9 +1,9 @@
-import type { Timer } from '../../../../base/clock.js';
-import type { Deferred } from '../../../../base/deferred.js';
-import { decodeAssignment, decodeSubscription } from '../../wire/consumer-protocol.js';
-import { ErrorCode, KafkaError, MalformedRequest } from '../../wire/errors.js';
-import type { MemberDescription, Membership } from '../group.js';
-import { GROUP_LIMITS } from '../limits.js';
+import type { Timer } from '../../../../base/clock.ts';
+import type { Deferred } from '../../../../base/deferred.ts';
+import { decodeAssignment, decodeSubscription } from '../../wire/consumer-protocol.ts';
+import { ErrorCode, KafkaError, MalformedRequest } from '../../wire/errors.ts';
+import type { MemberDescription, Membership } from '../group.ts';
+import { GROUP_LIMITS } from '../limits.ts';
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 /** The protocol type whose metadata and assignments name topics. */

@@ -1,9 +1,9 @@
-import { realTime, type Timer } from '../../../../base/clock.js';
-import { peerTimeout } from '../../../../base/peer-timeout.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import { unknownMember, type GroupContext } from '../group.js';
-import { GROUP_LIMITS } from '../limits.js';
-import type { GroupRecord, StoredGroup } from '../stored-groups.js';
+import { realTime, type Timer } from '../../../../base/clock.ts';
+import { peerTimeout } from '../../../../base/peer-timeout.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import { unknownMember, type GroupContext } from '../group.ts';
+import { GROUP_LIMITS } from '../limits.ts';
+import type { GroupRecord, StoredGroup } from '../stored-groups.ts';
 import {
   memberOf,
   metadataOf,
@@ -14,9 +14,9 @@ import {
   type StoredMember,
   type SyncRequest,
   type SyncResult,
-} from './member.js';
-import { MemberList } from './member-list.js';
-import type { RebalanceCause } from '../rebalance-causes.js';
+} from './member.ts';
+import { MemberList } from './member-list.ts';
+import type { RebalanceCause } from '../rebalance-causes.ts';
 
 export function rebalanceInProgress(): KafkaError {
   return new KafkaError(ErrorCode.REBALANCE_IN_PROGRESS, 'The group is rebalancing. Join it again.');

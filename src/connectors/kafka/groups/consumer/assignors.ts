@@ -1,4 +1,4 @@
-import { partitionKey, type Partitions } from './partitions.js';
+import { partitionKey, type Partitions } from './partitions.ts';
 
 /** Comparisons of members after which `uniform` stops evening out. Its result is valid at every step. */
 const BALANCE_STEPS_MAX = 50_000_000;

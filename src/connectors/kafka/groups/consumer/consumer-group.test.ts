@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { repeatAlone, scaled, seedOr } from '../../../../../test/support/harness/switches.js';
-import { GroupWorld, outcomeOf } from '../../../../../test/support/kafka/group-world.js';
-import { SeededIds } from '../../../../base/ids.js';
-import { allTopics } from '../../topics/topics.js';
-import { ASSIGNORS } from './assignors.js';
-import type { HeartbeatRequest, HeartbeatResult } from './member.js';
-import { isSubset, listOf, NO_PARTITIONS, setOf } from './partitions.js';
+import { repeatAlone, scaled, seedOr } from '../../../../../test/support/harness/switches.ts';
+import { GroupWorld, outcomeOf } from '../../../../../test/support/kafka/group-world.ts';
+import { SeededIds } from '../../../../base/ids.ts';
+import { allTopics } from '../../topics/topics.ts';
+import { ASSIGNORS } from './assignors.ts';
+import type { HeartbeatRequest, HeartbeatResult } from './member.ts';
+import { isSubset, listOf, NO_PARTITIONS, setOf } from './partitions.ts';
 
 /** It consumes what it is given at once, and gives up partitions only in `release`. */
 class Client {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import { realTime, type Timer } from '../../../../base/clock.js';
-import { peerTimeout } from '../../../../base/peer-timeout.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { realTime, type Timer } from '../../../../base/clock.ts';
+import { peerTimeout } from '../../../../base/peer-timeout.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 import {
   fencedInstance,
   unknownMember,
@@ -11,8 +11,8 @@ import {
   type GroupDescription,
   type GroupSummary,
   type Leaver,
-} from '../group.js';
-import type { GroupRecord, StoredGroup } from '../stored-groups.js';
+} from '../group.ts';
+import type { GroupRecord, StoredGroup } from '../stored-groups.ts';
 import {
   AWAY,
   describeMember,
@@ -31,14 +31,14 @@ import {
   type Profile,
   type StoredMember,
   subscribedTopics,
-} from './member.js';
-import { isSame, isSubset, listOf, NO_PARTITIONS, setOf } from './partitions.js';
-import type { RegistryView } from '../../../../core/registry/types.js';
-import { findTopic, type Topic } from '../../topics/topics.js';
-import { GROUP_LIMITS } from '../limits.js';
-import { ASSIGNORS } from './assignors.js';
-import { groupSetting } from '../group-settings.js';
-import type { RebalanceCause } from '../rebalance-causes.js';
+} from './member.ts';
+import { isSame, isSubset, listOf, NO_PARTITIONS, setOf } from './partitions.ts';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import { findTopic, type Topic } from '../../topics/topics.ts';
+import { GROUP_LIMITS } from '../limits.ts';
+import { ASSIGNORS } from './assignors.ts';
+import { groupSetting } from '../group-settings.ts';
+import type { RebalanceCause } from '../rebalance-causes.ts';
 
 /**
  * A group of the protocol of KIP-848. Each change of its members or topics begins a group epoch with a new target assignment, and each

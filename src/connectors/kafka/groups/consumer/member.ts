@@ -1,8 +1,8 @@
-import type { Timer } from '../../../../base/clock.js';
-import type { RegistryView } from '../../../../core/registry/types.js';
-import { findTopicById } from '../../topics/topics.js';
-import type { MemberDescription, TopicPartitions } from '../group.js';
-import type { NewOffset } from '../offsets.js';
+import type { Timer } from '../../../../base/clock.ts';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import { findTopicById } from '../../topics/topics.ts';
+import type { MemberDescription, TopicPartitions } from '../group.ts';
+import type { NewOffset } from '../offsets.ts';
 import {
   filtered,
   isSame,
@@ -12,7 +12,7 @@ import {
   setOf,
   type PartitionList,
   type Partitions,
-} from './partitions.js';
+} from './partitions.ts';
 
 /** The member epochs with which a client joins, and with which a static member leaves for a restart. With -1, a member leaves for good. */
 export const JOINING = 0;

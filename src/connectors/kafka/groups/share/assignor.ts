@@ -1,4 +1,4 @@
-import type { Topic } from '../../topics/topics.js';
+import type { Topic } from '../../topics/topics.ts';
 
 export interface AssignedTopic {
   readonly topic: string;

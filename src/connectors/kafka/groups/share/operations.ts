@@ -1,15 +1,15 @@
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { mapInSlices } from '../../session/lists.js';
-import { channelOf } from '../../topics/names.js';
-import { findTopic, unknownTopic } from '../../topics/topics.js';
-import { JOINING } from '../consumer/member.js';
-import type { GroupCoordinator } from '../coordinator.js';
-import { groupNotFound, notOfType, unknownMember } from '../group.js';
-import { requireGroupId } from '../limits.js';
-import type { TopicPartition } from '../offsets.js';
-import { NEW_GROUP, type StoredGroup } from '../stored-groups.js';
-import { ShareGroup, type ShareHeartbeat, type ShareHeartbeatResult } from './share-group.js';
-import { firstOffset, isAddedPartition, removeWindows } from './windows.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { mapInSlices } from '../../session/lists.ts';
+import { channelOf } from '../../topics/names.ts';
+import { findTopic, unknownTopic } from '../../topics/topics.ts';
+import { JOINING } from '../consumer/member.ts';
+import type { GroupCoordinator } from '../coordinator.ts';
+import { groupNotFound, notOfType, unknownMember } from '../group.ts';
+import { requireGroupId } from '../limits.ts';
+import type { TopicPartition } from '../offsets.ts';
+import { NEW_GROUP, type StoredGroup } from '../stored-groups.ts';
+import { ShareGroup, type ShareHeartbeat, type ShareHeartbeatResult } from './share-group.ts';
+import { firstOffset, isAddedPartition, removeWindows } from './windows.ts';
 
 const NEW_SHARE_GROUP: StoredGroup = {
   record: { ...NEW_GROUP.record, type: 'share', protocolType: 'share', protocol: 'simple', generation: 1 },

@@ -1,11 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
-import { realTime, type Timer } from '../../../../base/clock.js';
-import { peerTimeout } from '../../../../base/peer-timeout.js';
-import { findTopic, type Topic } from '../../topics/topics.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import { requireRoom } from '../consumer/consumer-group.js';
-import { JOINING } from '../consumer/member.js';
-import { groupSetting } from '../group-settings.js';
+import { realTime, type Timer } from '../../../../base/clock.ts';
+import { peerTimeout } from '../../../../base/peer-timeout.ts';
+import { findTopic, type Topic } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import { requireRoom } from '../consumer/consumer-group.ts';
+import { JOINING } from '../consumer/member.ts';
+import { groupSetting } from '../group-settings.ts';
 import {
   notCoordinator,
   notOfType,
@@ -15,11 +15,11 @@ import {
   type GroupDescription,
   type GroupSummary,
   type Leaver,
-} from '../group.js';
-import { GROUP_LIMITS } from '../limits.js';
-import type { GroupRecord, StoredGroup } from '../stored-groups.js';
-import { assignShares, type AssignedTopic } from './assignor.js';
-import { sharedTopicsOf } from './windows.js';
+} from '../group.ts';
+import { GROUP_LIMITS } from '../limits.ts';
+import type { GroupRecord, StoredGroup } from '../stored-groups.ts';
+import { assignShares, type AssignedTopic } from './assignor.ts';
+import { sharedTopicsOf } from './windows.ts';
 
 /** A field that is null has not changed. */
 export interface ShareHeartbeat {

@@ -1,18 +1,18 @@
 // A share group has one window in each partition that it has read. The window's name is the group id.
-import { realTime } from '../../../../base/clock.js';
-import type { BatchLogs } from '../../../../core/batch-types.js';
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { RegistryView } from '../../../../core/registry/types.js';
-import type { WindowDescription } from '../../../../core/window-types.js';
-import { offsetsOf, recordAtTime } from '../../records/offsets.js';
-import { mapInSlices } from '../../session/lists.js';
-import { channelOf } from '../../topics/names.js';
-import { findTopicById, type Topic } from '../../topics/topics.js';
-import { groupSetting, resetDurationMs } from '../group-settings.js';
-import type { GroupContext } from '../group.js';
-import type { TopicPartition } from '../offsets.js';
-import type { GroupRecord } from '../stored-groups.js';
+import { realTime } from '../../../../base/clock.ts';
+import type { BatchLogs } from '../../../../core/batch-types.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { RegistryView } from '../../../../core/registry/types.ts';
+import type { WindowDescription } from '../../../../core/window-types.ts';
+import { offsetsOf, recordAtTime } from '../../records/offsets.ts';
+import { mapInSlices } from '../../session/lists.ts';
+import { channelOf } from '../../topics/names.ts';
+import { findTopicById, type Topic } from '../../topics/topics.ts';
+import { groupSetting, resetDurationMs } from '../group-settings.ts';
+import type { GroupContext } from '../group.ts';
+import type { TopicPartition } from '../offsets.ts';
+import type { GroupRecord } from '../stored-groups.ts';
 
 export type SharedPartition = TopicPartition & WindowDescription;
 

@@ -1,13 +1,13 @@
-import { Slice } from '../../../../base/slices.js';
-import type { StoredRule } from '../../../kit/access/stored-access.js';
-import { aclOf, compileFilter, formatRule, ruleOf, type ShownAcl } from '../../access/acl.js';
-import { failureOf } from '../../session/failures.js';
-import type { Handler, Handlers } from '../../session/handler.js';
-import { mapInSlices } from '../../session/lists.js';
-import { CLUSTER_DENIED } from '../../session/operations.js';
-import { isRefused } from '../../session/rights.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { administering, invalidRequest } from './outcomes.js';
+import { Slice } from '../../../../base/slices.ts';
+import type { StoredRule } from '../../../kit/access/stored-access.ts';
+import { aclOf, compileFilter, formatRule, ruleOf, type ShownAcl } from '../../access/acl.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Handler, Handlers } from '../../session/handler.ts';
+import { mapInSlices } from '../../session/lists.ts';
+import { CLUSTER_DENIED } from '../../session/operations.ts';
+import { isRefused } from '../../session/rights.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { administering, invalidRequest } from './outcomes.ts';
 
 /** As Kafka answers without an authorizer. User interfaces and MirrorMaker take this code to mean that there are no ACLs. */
 const NO_ACLS = {

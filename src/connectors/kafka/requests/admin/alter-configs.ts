@@ -1,6 +1,6 @@
-import type { Call, Handler } from '../../session/handler.js';
-import { repeatedKeys } from '../../session/lists.js';
-import { requireRight, requireTopic } from '../../session/rights.js';
+import type { Call, Handler } from '../../session/handler.ts';
+import { repeatedKeys } from '../../session/lists.ts';
+import { requireRight, requireTopic } from '../../session/rights.ts';
 import {
   defaultOf,
   invalidConfig,
@@ -8,9 +8,9 @@ import {
   settingOf,
   TOPIC_TABLE,
   type TopicConfigs,
-} from '../../topics/topic-settings.js';
-import { quoted } from '../../wire/errors.js';
-import type { AlterConfigsResponse } from '../../wire/gen/messages.js';
+} from '../../topics/topic-settings.ts';
+import { quoted } from '../../wire/errors.ts';
+import type { AlterConfigsResponse } from '../../wire/gen/messages.ts';
 import {
   BROKER,
   BY_RESOURCE,
@@ -19,12 +19,12 @@ import {
   TOPIC,
   unsupportedType,
   type ConfigResource,
-} from './config-resources.js';
-import { changeEach, invalidRequest } from './outcomes.js';
-import { DEAD_LETTER_TOPIC, deadLetterChoiceOf, GROUP_SETTINGS } from '../../groups/group-settings.js';
-import { requireOnCluster } from '../../session/operations.js';
-import type { DeadLetterChoice } from '../../groups/dead-letter-owners.js';
-import { requireSources } from './dead-letter-sources.js';
+} from './config-resources.ts';
+import { changeEach, invalidRequest } from './outcomes.ts';
+import { DEAD_LETTER_TOPIC, deadLetterChoiceOf, GROUP_SETTINGS } from '../../groups/group-settings.ts';
+import { requireOnCluster } from '../../session/operations.ts';
+import type { DeadLetterChoice } from '../../groups/dead-letter-owners.ts';
+import { requireSources } from './dead-letter-sources.ts';
 
 const SET = 0;
 const DELETE = 1;

@@ -1,4 +1,4 @@
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 
 export function invalidAssignment(problem: string): KafkaError {
   return new KafkaError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, `The manual partition assignment ${problem}.`);

@@ -1,15 +1,15 @@
-import type { Handler, Handlers } from '../../session/handler.js';
-import { CLUSTER_DENIED } from '../../session/operations.js';
-import { ErrorCode, quoted } from '../../wire/errors.js';
+import type { Handler, Handlers } from '../../session/handler.ts';
+import { CLUSTER_DENIED } from '../../session/operations.ts';
+import { ErrorCode, quoted } from '../../wire/errors.ts';
 import type {
   AlterClientQuotasRequestEntryData as Entry,
   DescribeClientQuotasRequest,
-} from '../../wire/gen/messages.js';
-import { isRefused } from '../../session/rights.js';
-import type { QuotaSubject } from '../../../kit/quotas/quota.js';
-import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
-import { CLIENT_ID, ENTITY_TYPES, IP, RATES, ratesOf, subjectOf, USER } from '../../access/quota-entries.js';
-import { administering, invalidRequest, requireSuperUser } from './outcomes.js';
+} from '../../wire/gen/messages.ts';
+import { isRefused } from '../../session/rights.ts';
+import type { QuotaSubject } from '../../../kit/quotas/quota.ts';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.ts';
+import { CLIENT_ID, ENTITY_TYPES, IP, RATES, ratesOf, subjectOf, USER } from '../../access/quota-entries.ts';
+import { administering, invalidRequest, requireSuperUser } from './outcomes.ts';
 
 type Filter = DescribeClientQuotasRequest['components'];
 

@@ -1,7 +1,7 @@
-import type { Call } from '../../session/handler.js';
-import { isRefused } from '../../session/rights.js';
-import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
-import { invalidRequest } from './outcomes.js';
+import type { Call } from '../../session/handler.ts';
+import { isRefused } from '../../session/rights.ts';
+import { ErrorCode, KafkaError, quoted } from '../../wire/errors.ts';
+import { invalidRequest } from './outcomes.ts';
 
 /** The types of resource that have settings. */
 export const TOPIC = 2;

@@ -1,6 +1,6 @@
 // The requests that manage KRaft's controllers, which Polymq does not have.
-import type { Handlers } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { Handlers } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 /** User interfaces take this code to mean that the cluster does not use KRaft. */
 const NO_QUORUM = {

@@ -1,10 +1,10 @@
-import type { Handler } from '../../session/handler.js';
-import { requireTopic } from '../../session/rights.js';
-import type { Topic } from '../../topics/topics.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import type { CreatePartitionsRequestCreatePartitionsTopic as Growth } from '../../wire/gen/messages.js';
-import { invalidAssignment, requireAssignments } from './assignments.js';
-import { BY_NAME, changeEach } from './outcomes.js';
+import type { Handler } from '../../session/handler.ts';
+import { requireTopic } from '../../session/rights.ts';
+import type { Topic } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import type { CreatePartitionsRequestCreatePartitionsTopic as Growth } from '../../wire/gen/messages.ts';
+import { invalidAssignment, requireAssignments } from './assignments.ts';
+import { BY_NAME, changeEach } from './outcomes.ts';
 
 export const createPartitions: Handler<'CreatePartitions'> = {
   versions: [0, 3],

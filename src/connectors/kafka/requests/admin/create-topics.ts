@@ -1,13 +1,13 @@
-import type { Handler } from '../../session/handler.js';
-import { requireRight } from '../../session/rights.js';
-import { describeSettings } from '../../topics/described-settings.js';
-import { invalidConfig, type TopicConfigs } from '../../topics/topic-settings.js';
-import { NO_TOPIC_ID } from '../../topics/topics.js';
-import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
-import type { CreateTopicsRequestCreatableTopic as Creatable } from '../../wire/gen/messages.js';
-import { invalidAssignment, requireAssignments } from './assignments.js';
-import { BY_NAME, changeEach, invalidRequest } from './outcomes.js';
-import { channelOf } from '../../topics/names.js';
+import type { Handler } from '../../session/handler.ts';
+import { requireRight } from '../../session/rights.ts';
+import { describeSettings } from '../../topics/described-settings.ts';
+import { invalidConfig, type TopicConfigs } from '../../topics/topic-settings.ts';
+import { NO_TOPIC_ID } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError, quoted } from '../../wire/errors.ts';
+import type { CreateTopicsRequestCreatableTopic as Creatable } from '../../wire/gen/messages.ts';
+import { invalidAssignment, requireAssignments } from './assignments.ts';
+import { BY_NAME, changeEach, invalidRequest } from './outcomes.ts';
+import { channelOf } from '../../topics/names.ts';
 
 /** As the number of partitions or replicas: the broker's default. */
 const DEFAULT = -1;

@@ -1,11 +1,11 @@
 // The rights that a change of a group's settings needs for its dead letters, which the broker writes with its own authority.
-import { AccessDenied } from '../../../../core/access/resource.js';
-import { mayCopyFrom } from '../../access/copy-rights.js';
-import type { DeadLetterChoice } from '../../groups/dead-letter-owners.js';
-import { sharedTopicsOf } from '../../groups/share/windows.js';
-import type { Call } from '../../session/handler.js';
-import { groupChannelOf } from '../../session/rights.js';
-import { channelOf } from '../../topics/names.js';
+import { AccessDenied } from '../../../../core/access/resource.ts';
+import { mayCopyFrom } from '../../access/copy-rights.ts';
+import type { DeadLetterChoice } from '../../groups/dead-letter-owners.ts';
+import { sharedTopicsOf } from '../../groups/share/windows.ts';
+import type { Call } from '../../session/handler.ts';
+import { groupChannelOf } from '../../session/rights.ts';
+import { channelOf } from '../../topics/names.ts';
 
 /** Throws AccessDenied unless the caller may have the records of the group's present topics copied. */
 export async function requireSources(call: Call, groupId: string, choice: DeadLetterChoice): Promise<void> {

@@ -1,5 +1,5 @@
-import type { Call, Handlers } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { Call, Handlers } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 /** As Kafka answers without `delegation.token.secret.key`. It first refuses a client that has not logged in. */
 function refusal({ connection }: Call): { errorCode: number } {

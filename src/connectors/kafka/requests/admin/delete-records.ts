@@ -1,11 +1,11 @@
-import { offsetsOf } from '../../records/offsets.js';
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { topicRulesOf } from '../../topics/topic-config.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+import { offsetsOf } from '../../records/offsets.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { topicRulesOf } from '../../topics/topic-config.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 
 /** As the offset: all records. */
 const HIGH_WATERMARK = -1;

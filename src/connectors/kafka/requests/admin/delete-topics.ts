@@ -1,10 +1,10 @@
-import type { Call, Handler } from '../../session/handler.js';
-import { requireTopic, requireTopicById } from '../../session/rights.js';
-import { NO_TOPIC_ID } from '../../topics/topics.js';
-import type { DeleteTopicsRequestDeleteTopicState as Target } from '../../wire/gen/messages.js';
-import { changeEach, invalidRequest } from './outcomes.js';
-import { CLUSTER } from '../../access/acl.js';
-import { KAFKA_RIGHTS } from '../../session/declarations.js';
+import type { Call, Handler } from '../../session/handler.ts';
+import { requireTopic, requireTopicById } from '../../session/rights.ts';
+import { NO_TOPIC_ID } from '../../topics/topics.ts';
+import type { DeleteTopicsRequestDeleteTopicState as Target } from '../../wire/gen/messages.ts';
+import { changeEach, invalidRequest } from './outcomes.ts';
+import { CLUSTER } from '../../access/acl.ts';
+import { KAFKA_RIGHTS } from '../../session/declarations.ts';
 
 const SUBJECTS = {
   keyOf: ({ name, topicId }: Target) => `${topicId} ${name}`,

@@ -1,6 +1,6 @@
-import type { Handler } from '../../session/handler.js';
-import { clusterOperationsOf } from '../../session/operations.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { Handler } from '../../session/handler.ts';
+import { clusterOperationsOf } from '../../session/operations.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 /** The types of endpoint. */
 const BROKER = 1;

@@ -1,15 +1,15 @@
-import { describeListener } from '../../network/described-listener.js';
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { distinct, mapInSlices } from '../../session/lists.js';
-import { requireRight, requireTopic } from '../../session/rights.js';
+import { describeListener } from '../../network/described-listener.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { distinct, mapInSlices } from '../../session/lists.ts';
+import { requireRight, requireTopic } from '../../session/rights.ts';
 import {
   describeBrokerSettings,
   describeSettings,
   type DescribedSetting,
-} from '../../topics/described-settings.js';
-import { requireTopicName } from '../../topics/topics.js';
-import { quoted } from '../../wire/errors.js';
+} from '../../topics/described-settings.ts';
+import { requireTopicName } from '../../topics/topics.ts';
+import { quoted } from '../../wire/errors.ts';
 import {
   BROKER,
   BY_RESOURCE,
@@ -18,10 +18,10 @@ import {
   TOPIC,
   unsupportedType,
   type ConfigResource,
-} from './config-resources.js';
-import { invalidRequest } from './outcomes.js';
-import { GROUP_SETTINGS, groupConfigs } from '../../groups/group-settings.js';
-import { requireOnCluster } from '../../session/operations.js';
+} from './config-resources.ts';
+import { invalidRequest } from './outcomes.ts';
+import { GROUP_SETTINGS, groupConfigs } from '../../groups/group-settings.ts';
+import { requireOnCluster } from '../../session/operations.ts';
 
 export const describeConfigs: Handler<'DescribeConfigs'> = {
   versions: [0, 4],

@@ -1,10 +1,10 @@
-import { failureOf } from '../../session/failures.js';
-import type { Handler } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { channelOf } from '../../topics/names.js';
-import { allTopics } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { clusterRefusal } from '../../session/operations.js';
+import { failureOf } from '../../session/failures.ts';
+import type { Handler } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { channelOf } from '../../topics/names.ts';
+import { allTopics } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { clusterRefusal } from '../../session/operations.ts';
 
 /** Partitions have no folders of their own, and clients are not told where the data folder is. */
 export const LOG_DIR = '/polymq';

@@ -1,12 +1,12 @@
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { topicOperationsOf } from '../../session/operations.js';
-import { requireRight, requireTopic } from '../../session/rights.js';
-import { channelOf } from '../../topics/names.js';
-import { allTopics, requireTopicName, type Topic } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import type { DescribeTopicPartitionsResponseTopic as Described } from '../../wire/gen/messages.js';
-import { describePartitions } from '../metadata.js';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { topicOperationsOf } from '../../session/operations.ts';
+import { requireRight, requireTopic } from '../../session/rights.ts';
+import { channelOf } from '../../topics/names.ts';
+import { allTopics, requireTopicName, type Topic } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import type { DescribeTopicPartitionsResponseTopic as Described } from '../../wire/gen/messages.ts';
+import { describePartitions } from '../metadata.ts';
 
 /** As Kafka's `max.request.partition.size.limit`. */
 const PAGE_PARTITIONS_MAX = 2_000;

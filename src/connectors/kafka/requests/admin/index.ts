@@ -1,20 +1,20 @@
-import type { Handlers } from '../../session/handler.js';
-import { ACL_HANDLERS } from './acls.js';
-import { alterConfigs, incrementalAlterConfigs } from './alter-configs.js';
-import { CLIENT_QUOTA_HANDLERS } from './client-quotas.js';
-import { CONTROLLER_HANDLERS } from './controller.js';
-import { createPartitions } from './create-partitions.js';
-import { createTopics } from './create-topics.js';
-import { DELEGATION_TOKEN_HANDLERS } from './delegation-tokens.js';
-import { deleteRecords } from './delete-records.js';
-import { deleteTopics } from './delete-topics.js';
-import { describeCluster } from './describe-cluster.js';
-import { describeConfigs } from './describe-configs.js';
-import { describeLogDirs } from './describe-log-dirs.js';
-import { describeTopicPartitions } from './describe-topic-partitions.js';
-import { listConfigResources } from './list-config-resources.js';
-import { REPLICA_HANDLERS } from './replicas.js';
-import { SCRAM_USER_HANDLERS } from './scram-users.js';
+import type { Handlers } from '../../session/handler.ts';
+import { ACL_HANDLERS } from './acls.ts';
+import { alterConfigs, incrementalAlterConfigs } from './alter-configs.ts';
+import { CLIENT_QUOTA_HANDLERS } from './client-quotas.ts';
+import { CONTROLLER_HANDLERS } from './controller.ts';
+import { createPartitions } from './create-partitions.ts';
+import { createTopics } from './create-topics.ts';
+import { DELEGATION_TOKEN_HANDLERS } from './delegation-tokens.ts';
+import { deleteRecords } from './delete-records.ts';
+import { deleteTopics } from './delete-topics.ts';
+import { describeCluster } from './describe-cluster.ts';
+import { describeConfigs } from './describe-configs.ts';
+import { describeLogDirs } from './describe-log-dirs.ts';
+import { describeTopicPartitions } from './describe-topic-partitions.ts';
+import { listConfigResources } from './list-config-resources.ts';
+import { REPLICA_HANDLERS } from './replicas.ts';
+import { SCRAM_USER_HANDLERS } from './scram-users.ts';
 
 export const ADMIN_HANDLERS: Handlers = {
   CreateTopics: createTopics,

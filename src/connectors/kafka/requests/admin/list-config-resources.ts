@@ -1,11 +1,11 @@
-import type { Handler } from '../../session/handler.js';
-import { channelOf } from '../../topics/names.js';
-import { allTopics } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { BROKER, GROUP, TOPIC } from './config-resources.js';
-import { GROUP_CONFIG_KIND } from '../../groups/group-settings.js';
-import { groupChannelOf } from '../../session/rights.js';
-import { clusterRefusal } from '../../session/operations.js';
+import type { Handler } from '../../session/handler.ts';
+import { channelOf } from '../../topics/names.ts';
+import { allTopics } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { BROKER, GROUP, TOPIC } from './config-resources.ts';
+import { GROUP_CONFIG_KIND } from '../../groups/group-settings.ts';
+import { groupChannelOf } from '../../session/rights.ts';
+import { clusterRefusal } from '../../session/operations.ts';
 
 /** Loggers and client metrics have no settings here, so none are listed. */
 const TYPES_WITHOUT_SETTINGS = [8, 16];

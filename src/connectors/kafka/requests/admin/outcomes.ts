@@ -1,10 +1,10 @@
-import { Slice } from '../../../../base/slices.js';
-import { failureOf, TOPIC_CODES } from '../../session/failures.js';
-import type { Call } from '../../session/handler.js';
-import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import { ADMINISTRATION } from '../../../../core/access/resource.js';
-import { isRefused } from '../../session/rights.js';
+import { Slice } from '../../../../base/slices.ts';
+import { failureOf, TOPIC_CODES } from '../../session/failures.ts';
+import type { Call } from '../../session/handler.ts';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import { ADMINISTRATION } from '../../../../core/access/resource.ts';
+import { isRefused } from '../../session/rights.ts';
 
 /** A change that fails with `unavailable` may still take effect, which is what a time-out means to an admin client. */
 const CODES = { ...TOPIC_CODES, unavailable: ErrorCode.REQUEST_TIMED_OUT };

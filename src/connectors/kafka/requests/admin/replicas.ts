@@ -1,13 +1,13 @@
 // The requests that move replicas and leaders. To clients, a partition has one replica, which Polymq places.
-import type { ChannelName } from '../../../../core/channel-name.js';
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler, Handlers } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { LOG_DIR } from './describe-log-dirs.js';
-import { clusterRefusal, requireOnCluster } from '../../session/operations.js';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler, Handlers } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { LOG_DIR } from './describe-log-dirs.ts';
+import { clusterRefusal, requireOnCluster } from '../../session/operations.ts';
 
 interface Outcome {
   readonly errorCode: number;

@@ -1,14 +1,14 @@
-import { SCRAM_ITERATIONS, type ScramHash } from '../../../kit/access/secrets.js';
-import type { Call, Handler, Handlers } from '../../session/handler.js';
-import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.js';
-import { CLUSTER_DENIED } from '../../session/operations.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import { isRefused } from '../../session/rights.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { NewScramCredential, ScramUsers } from '../../../kit/access/stored-access.js';
-import { PREFIX } from '../../topics/names.js';
-import { administering, requireSuperUser } from './outcomes.js';
-import { NO_HOST } from '../../../../core/access/resource.js';
+import { SCRAM_ITERATIONS, type ScramHash } from '../../../kit/access/secrets.ts';
+import type { Call, Handler, Handlers } from '../../session/handler.ts';
+import { distinct, mapInSlices, repeatedKeys } from '../../session/lists.ts';
+import { CLUSTER_DENIED } from '../../session/operations.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import { isRefused } from '../../session/rights.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { NewScramCredential, ScramUsers } from '../../../kit/access/stored-access.ts';
+import { PREFIX } from '../../topics/names.ts';
+import { administering, requireSuperUser } from './outcomes.ts';
+import { NO_HOST } from '../../../../core/access/resource.ts';
 
 /** By Kafka's number for the mechanism. */
 const HASHES = new Map<number, ScramHash>([

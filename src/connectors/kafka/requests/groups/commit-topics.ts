@@ -1,10 +1,10 @@
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { NewOffset } from '../../groups/offsets.js';
-import { failureOf } from '../../session/failures.js';
-import type { Call } from '../../session/handler.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { NewOffset } from '../../groups/offsets.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Call } from '../../session/handler.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 interface PartitionToCommit {
   readonly partitionIndex: number;

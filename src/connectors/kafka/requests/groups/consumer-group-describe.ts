@@ -4,20 +4,20 @@ import {
   topicsOf,
   type GroupDescription,
   type TopicPartitions,
-} from '../../groups/group.js';
-import { requireGroupId } from '../../groups/limits.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { findTopic } from '../../topics/topics.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+} from '../../groups/group.ts';
+import { requireGroupId } from '../../groups/limits.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { findTopic } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 import type {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
   ConsumerGroupDescribeResponseAssignment,
   ConsumerGroupDescribeResponseDescribedGroup,
-} from '../../wire/gen/messages.js';
-import { withGroup } from './group-call.js';
-import { isRefused } from '../../session/rights.js';
-import { groupOperationsOf } from '../../session/operations.js';
+} from '../../wire/gen/messages.ts';
+import { withGroup } from './group-call.ts';
+import { isRefused } from '../../session/rights.ts';
+import { groupOperationsOf } from '../../session/operations.ts';
 
 /** The member type of a client with `group.protocol=consumer`. */
 const CONSUMER_MEMBER = 1;

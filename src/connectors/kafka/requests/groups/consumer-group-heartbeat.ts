@@ -1,15 +1,15 @@
-import { BoundedRegex, listBudget, requireRegex } from '../../../../base/regex/bounded-regex.js';
-import { StepLimitError } from '../../../../base/step-budget.js';
-import { ASSIGNORS } from '../../groups/consumer/assignors.js';
-import { AWAY, JOINING, type HeartbeatRequest } from '../../groups/consumer/member.js';
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { KAFKA_POINTS } from '../../strict-points.js';
-import { channelOf, TOPIC_KIND, topicNameProblem } from '../../topics/names.js';
-import { ErrorCode, KafkaError, quoted, refusalWith } from '../../wire/errors.js';
-import { hostOf, withGroup } from './group-call.js';
-import { isRefused } from '../../session/rights.js';
-import { groupSetting } from '../../groups/group-settings.js';
+import { BoundedRegex, listBudget, requireRegex } from '../../../../base/regex/bounded-regex.ts';
+import { StepLimitError } from '../../../../base/step-budget.ts';
+import { ASSIGNORS } from '../../groups/consumer/assignors.ts';
+import { AWAY, JOINING, type HeartbeatRequest } from '../../groups/consumer/member.ts';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { KAFKA_POINTS } from '../../strict-points.ts';
+import { channelOf, TOPIC_KIND, topicNameProblem } from '../../topics/names.ts';
+import { ErrorCode, KafkaError, quoted, refusalWith } from '../../wire/errors.ts';
+import { hostOf, withGroup } from './group-call.ts';
+import { isRefused } from '../../session/rights.ts';
+import { groupSetting } from '../../groups/group-settings.ts';
 
 export const consumerGroupHeartbeat: Handler<'ConsumerGroupHeartbeat'> = {
   versions: [0, 1],

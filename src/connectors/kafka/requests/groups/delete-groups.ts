@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { withGroup } from './group-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { withGroup } from './group-call.ts';
 
 export const deleteGroups: Handler<'DeleteGroups'> = {
   versions: [0, 2],

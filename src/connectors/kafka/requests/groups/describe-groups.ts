@@ -1,10 +1,10 @@
-import { groupNotFound, type GroupDescription } from '../../groups/group.js';
-import { requireGroupId } from '../../groups/limits.js';
-import type { Handler } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
-import type { DescribeGroupsResponseDescribedGroup } from '../../wire/gen/messages.js';
-import { withGroup } from './group-call.js';
-import { groupOperationsOf } from '../../session/operations.js';
+import { groupNotFound, type GroupDescription } from '../../groups/group.ts';
+import { requireGroupId } from '../../groups/limits.ts';
+import type { Handler } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import type { DescribeGroupsResponseDescribedGroup } from '../../wire/gen/messages.ts';
+import { withGroup } from './group-call.ts';
+import { groupOperationsOf } from '../../session/operations.ts';
 
 /** Earlier versions report a missing group as `Dead`, without an error. */
 const NOT_FOUND_FROM = 6;

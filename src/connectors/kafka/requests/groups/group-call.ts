@@ -1,8 +1,8 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { failureOf, type Failure, type FailureCodes } from '../../session/failures.js';
-import type { Call } from '../../session/handler.js';
-import { requireRight } from '../../session/rights.js';
-import { ErrorCode } from '../../wire/errors.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { failureOf, type Failure, type FailureCodes } from '../../session/failures.ts';
+import type { Call } from '../../session/handler.ts';
+import { requireRight } from '../../session/rights.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 const GROUP_CODES: FailureCodes = {
   denied: ErrorCode.GROUP_AUTHORIZATION_FAILED,

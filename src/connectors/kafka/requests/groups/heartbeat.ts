@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { withGroup } from './group-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { withGroup } from './group-call.ts';
 
 export const heartbeat: Handler<'Heartbeat'> = {
   versions: [0, 4],

@@ -1,17 +1,17 @@
-import type { Handlers } from '../../session/handler.js';
-import { consumerGroupDescribe } from './consumer-group-describe.js';
-import { consumerGroupHeartbeat } from './consumer-group-heartbeat.js';
-import { deleteGroups } from './delete-groups.js';
-import { describeGroups } from './describe-groups.js';
-import { heartbeat } from './heartbeat.js';
-import { joinGroup } from './join-group.js';
-import { leaveGroup } from './leave-group.js';
-import { listGroups } from './list-groups.js';
-import { offsetCommit } from './offset-commit.js';
-import { offsetDelete } from './offset-delete.js';
-import { offsetFetch } from './offset-fetch.js';
-import { streamsGroupDescribe } from './streams-group-describe.js';
-import { syncGroup } from './sync-group.js';
+import type { Handlers } from '../../session/handler.ts';
+import { consumerGroupDescribe } from './consumer-group-describe.ts';
+import { consumerGroupHeartbeat } from './consumer-group-heartbeat.ts';
+import { deleteGroups } from './delete-groups.ts';
+import { describeGroups } from './describe-groups.ts';
+import { heartbeat } from './heartbeat.ts';
+import { joinGroup } from './join-group.ts';
+import { leaveGroup } from './leave-group.ts';
+import { listGroups } from './list-groups.ts';
+import { offsetCommit } from './offset-commit.ts';
+import { offsetDelete } from './offset-delete.ts';
+import { offsetFetch } from './offset-fetch.ts';
+import { streamsGroupDescribe } from './streams-group-describe.ts';
+import { syncGroup } from './sync-group.ts';
 
 export const GROUP_HANDLERS: Handlers = {
   JoinGroup: joinGroup,

@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { hostOf, withGroup } from './group-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { hostOf, withGroup } from './group-call.ts';
 
 export const joinGroup: Handler<'JoinGroup'> = {
   versions: [0, 9],

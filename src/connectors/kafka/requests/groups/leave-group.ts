@@ -1,7 +1,7 @@
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { Handler } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { withGroup } from './group-call.js';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { Handler } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { withGroup } from './group-call.ts';
 
 export const leaveGroup: Handler<'LeaveGroup'> = {
   versions: [0, 5],

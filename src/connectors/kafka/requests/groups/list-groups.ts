@@ -1,6 +1,6 @@
-import type { Handler } from '../../session/handler.js';
-import { groupChannelOf } from '../../session/rights.js';
-import { groupFailureOf } from './group-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { groupChannelOf } from '../../session/rights.ts';
+import { groupFailureOf } from './group-call.ts';
 
 export const listGroups: Handler<'ListGroups'> = {
   versions: [0, 5],

@@ -1,9 +1,9 @@
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { Handler } from '../../session/handler.js';
-import { commitTopics, topicResults } from './commit-topics.js';
-import { groupFailureOf, withGroup } from './group-call.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { isReset } from '../../groups/offset-resets.js';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { Handler } from '../../session/handler.ts';
+import { commitTopics, topicResults } from './commit-topics.ts';
+import { groupFailureOf, withGroup } from './group-call.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { isReset } from '../../groups/offset-resets.ts';
 
 export const offsetCommit: Handler<'OffsetCommit'> = {
   versions: [0, 9],

@@ -1,11 +1,11 @@
-import type { TopicPartition } from '../../groups/offsets.js';
-import { failureOf } from '../../session/failures.js';
-import type { Handler } from '../../session/handler.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { topicResults } from './commit-topics.js';
-import { withGroup } from './group-call.js';
+import type { TopicPartition } from '../../groups/offsets.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Handler } from '../../session/handler.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { topicResults } from './commit-topics.ts';
+import { withGroup } from './group-call.ts';
 
 export const offsetDelete: Handler<'OffsetDelete'> = {
   versions: [0, 0],

@@ -1,14 +1,14 @@
-import type { FetchedOffset } from '../../groups/operations.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { channelOf } from '../../topics/names.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { FetchedOffset } from '../../groups/operations.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { channelOf } from '../../topics/names.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 import type {
   OffsetFetchRequestTopic,
   OffsetFetchResponseGroup,
   OffsetFetchResponsePartitions,
-} from '../../wire/gen/messages.js';
-import { withGroup } from './group-call.js';
-import { isRefused } from '../../session/rights.js';
+} from '../../wire/gen/messages.ts';
+import { withGroup } from './group-call.ts';
+import { isRefused } from '../../session/rights.ts';
 
 /** One request may repeat a group or a partition, so the offsets in its response are limited, with their metadata. */
 const RESPONSE_CHARS_MAX = 32 * 2 ** 20;

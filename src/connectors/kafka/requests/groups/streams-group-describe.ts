@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { Handler } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 const NO_STREAMS_GROUP = {
   errorCode: ErrorCode.GROUP_ID_NOT_FOUND,

@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { withGroup } from './group-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { withGroup } from './group-call.ts';
 
 export const syncGroup: Handler<'SyncGroup'> = {
   versions: [0, 5],

@@ -1,5 +1,5 @@
-import type { Handlers } from '../../session/handler.js';
-import { saslAuthenticate } from './sasl-authenticate.js';
-import { saslHandshake } from './sasl-handshake.js';
+import type { Handlers } from '../../session/handler.ts';
+import { saslAuthenticate } from './sasl-authenticate.ts';
+import { saslHandshake } from './sasl-handshake.ts';
 
 export const SASL_HANDLERS: Handlers = { SaslHandshake: saslHandshake, SaslAuthenticate: saslAuthenticate };

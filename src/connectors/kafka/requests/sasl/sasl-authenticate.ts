@@ -1,6 +1,6 @@
-import { isOutage } from '../../../../core/errors.js';
-import { failureOf } from '../../session/failures.js';
-import type { OpenHandler } from '../../session/handler.js';
+import { isOutage } from '../../../../core/errors.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { OpenHandler } from '../../session/handler.ts';
 
 export const saslAuthenticate: OpenHandler<'SaslAuthenticate'> = {
   versions: [0, 2],

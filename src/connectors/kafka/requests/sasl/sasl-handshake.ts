@@ -1,7 +1,7 @@
-import { isOutage } from '../../../../core/errors.js';
-import { failureOf } from '../../session/failures.js';
-import type { OpenHandler } from '../../session/handler.js';
-import { MECHANISMS } from '../../session/login.js';
+import { isOutage } from '../../../../core/errors.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { OpenHandler } from '../../session/handler.ts';
+import { MECHANISMS } from '../../session/login.ts';
 
 export const saslHandshake: OpenHandler<'SaslHandshake'> = {
   versions: [0, 1],

@@ -1,11 +1,11 @@
-import type { TopicPartition } from '../../groups/offsets.js';
-import { failureOf } from '../../session/failures.js';
-import type { Handler } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { withGroup } from '../groups/group-call.js';
-import { requireGroupId } from '../../groups/limits.js';
+import type { TopicPartition } from '../../groups/offsets.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Handler } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { withGroup } from '../groups/group-call.ts';
+import { requireGroupId } from '../../groups/limits.ts';
 
 export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = {
   versions: [0, 0],

@@ -1,11 +1,11 @@
-import { failureOf, type Failure } from '../../session/failures.js';
-import type { Handler } from '../../session/handler.js';
-import { mapInSlices } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { withGroup } from '../groups/group-call.js';
-import { groupNotFound } from '../../groups/group.js';
-import { requireGroupId } from '../../groups/limits.js';
+import { failureOf, type Failure } from '../../session/failures.ts';
+import type { Handler } from '../../session/handler.ts';
+import { mapInSlices } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { withGroup } from '../groups/group-call.ts';
+import { groupNotFound } from '../../groups/group.ts';
+import { requireGroupId } from '../../groups/limits.ts';
 
 const NO_OFFSETS: Failure = {
   errorCode: ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,

@@ -1,16 +1,16 @@
-import { sharedTopicsOf } from '../../groups/share/windows.js';
-import { LEADER_EPOCH } from '../../records/wire-batches.js';
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { distinct, mapPartitions } from '../../session/lists.js';
-import { isRefused, requireRight } from '../../session/rights.js';
-import { channelOf } from '../../topics/names.js';
-import { findTopic } from '../../topics/topics.js';
+import { sharedTopicsOf } from '../../groups/share/windows.ts';
+import { LEADER_EPOCH } from '../../records/wire-batches.ts';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { distinct, mapPartitions } from '../../session/lists.ts';
+import { isRefused, requireRight } from '../../session/rights.ts';
+import { channelOf } from '../../topics/names.ts';
+import { findTopic } from '../../topics/topics.ts';
 import type {
   DescribeShareGroupOffsetsRequestTopic as AskedTopic,
   DescribeShareGroupOffsetsResponseTopic,
-} from '../../wire/gen/messages.js';
-import { withGroup } from '../groups/group-call.js';
+} from '../../wire/gen/messages.ts';
+import { withGroup } from '../groups/group-call.ts';
 
 /** As in Kafka, a missing group, topic or partition is no error. It has the start offset -1. */
 export const describeShareGroupOffsets: Handler<'DescribeShareGroupOffsets'> = {

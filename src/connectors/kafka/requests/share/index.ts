@@ -1,11 +1,11 @@
-import type { Handlers } from '../../session/handler.js';
-import { alterShareGroupOffsets } from './alter-share-group-offsets.js';
-import { deleteShareGroupOffsets } from './delete-share-group-offsets.js';
-import { describeShareGroupOffsets } from './describe-share-group-offsets.js';
-import { shareAcknowledge } from './share-acknowledge.js';
-import { shareFetch } from './share-fetch.js';
-import { shareGroupDescribe } from './share-group-describe.js';
-import { shareGroupHeartbeat } from './share-group-heartbeat.js';
+import type { Handlers } from '../../session/handler.ts';
+import { alterShareGroupOffsets } from './alter-share-group-offsets.ts';
+import { deleteShareGroupOffsets } from './delete-share-group-offsets.ts';
+import { describeShareGroupOffsets } from './describe-share-group-offsets.ts';
+import { shareAcknowledge } from './share-acknowledge.ts';
+import { shareFetch } from './share-fetch.ts';
+import { shareGroupDescribe } from './share-group-describe.ts';
+import { shareGroupHeartbeat } from './share-group-heartbeat.ts';
 
 export const SHARE_HANDLERS: Handlers = {
   ShareGroupHeartbeat: shareGroupHeartbeat,

@@ -1,8 +1,8 @@
-import type { Handler } from '../../session/handler.js';
-import { acknowledge, byTopic, lockDurationMs, requireSessionName } from '../../share/acknowledgements.js';
-import { CLOSING } from '../../share/sessions.js';
-import { withGroup } from '../groups/group-call.js';
-import { ResponseDeadline } from '../../share/response-deadline.js';
+import type { Handler } from '../../session/handler.ts';
+import { acknowledge, byTopic, lockDurationMs, requireSessionName } from '../../share/acknowledgements.ts';
+import { CLOSING } from '../../share/sessions.ts';
+import { withGroup } from '../groups/group-call.ts';
+import { ResponseDeadline } from '../../share/response-deadline.ts';
 
 export const shareAcknowledge: Handler<'ShareAcknowledge'> = {
   versions: [1, 2],

@@ -1,21 +1,21 @@
-import type { Steps } from '../../../../base/slices.js';
-import { nextTurn } from '../../../../base/turn.js';
-import { partitionKey } from '../../groups/consumer/partitions.js';
-import type { Call, Handler } from '../../session/handler.js';
+import type { Steps } from '../../../../base/slices.ts';
+import { nextTurn } from '../../../../base/turn.ts';
+import { partitionKey } from '../../groups/consumer/partitions.ts';
+import type { Call, Handler } from '../../session/handler.ts';
 import {
   acknowledge,
   byTopic,
   lockDurationMs,
   requireSessionName,
   type PartitionResult,
-} from '../../share/acknowledgements.js';
-import { Acquisition, type FetchedShare } from '../../share/acquisition.js';
-import { CLOSING, OPENING, type ShareSession } from '../../share/sessions.js';
-import type { ShareFetchRequest } from '../../wire/gen/messages.js';
-import { invalidRequest } from '../admin/outcomes.js';
-import { withGroup } from '../groups/group-call.js';
-import { fetchWithinQuota } from '../../session/quota.js';
-import { ResponseDeadline } from '../../share/response-deadline.js';
+} from '../../share/acknowledgements.ts';
+import { Acquisition, type FetchedShare } from '../../share/acquisition.ts';
+import { CLOSING, OPENING, type ShareSession } from '../../share/sessions.ts';
+import type { ShareFetchRequest } from '../../wire/gen/messages.ts';
+import { invalidRequest } from '../admin/outcomes.ts';
+import { withGroup } from '../groups/group-call.ts';
+import { fetchWithinQuota } from '../../session/quota.ts';
+import { ResponseDeadline } from '../../share/response-deadline.ts';
 
 export const shareFetch: Handler<'ShareFetch'> = {
   versions: [1, 2],

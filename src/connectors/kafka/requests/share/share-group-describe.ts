@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { describeOfType } from '../groups/consumer-group-describe.js';
+import type { Handler } from '../../session/handler.ts';
+import { describeOfType } from '../groups/consumer-group-describe.ts';
 
 /** Its response has a subset of the fields of ConsumerGroupDescribe's. */
 export const shareGroupDescribe: Handler<'ShareGroupDescribe'> = {

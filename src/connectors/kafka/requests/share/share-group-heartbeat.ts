@@ -1,14 +1,14 @@
-import { JOINING } from '../../groups/consumer/member.js';
-import { groupSetting } from '../../groups/group-settings.js';
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { isRefused } from '../../session/rights.js';
-import { requireSessionName } from '../../share/acknowledgements.js';
-import { topicNameProblem } from '../../topics/names.js';
-import { ErrorCode, KafkaError, quoted } from '../../wire/errors.js';
-import type { ShareGroupHeartbeatRequest } from '../../wire/gen/messages.js';
-import { invalidRequest } from '../admin/outcomes.js';
-import { hostOf, withGroup } from '../groups/group-call.js';
+import { JOINING } from '../../groups/consumer/member.ts';
+import { groupSetting } from '../../groups/group-settings.ts';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { isRefused } from '../../session/rights.ts';
+import { requireSessionName } from '../../share/acknowledgements.ts';
+import { topicNameProblem } from '../../topics/names.ts';
+import { ErrorCode, KafkaError, quoted } from '../../wire/errors.ts';
+import type { ShareGroupHeartbeatRequest } from '../../wire/gen/messages.ts';
+import { invalidRequest } from '../admin/outcomes.ts';
+import { hostOf, withGroup } from '../groups/group-call.ts';
 
 const LEAVING = -1;
 

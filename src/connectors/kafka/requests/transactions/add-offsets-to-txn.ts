@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { groupRefusal, withTransactionalId } from './transaction-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { groupRefusal, withTransactionalId } from './transaction-call.ts';
 
 export const addOffsetsToTxn: Handler<'AddOffsetsToTxn'> = {
   versions: [0, 3],

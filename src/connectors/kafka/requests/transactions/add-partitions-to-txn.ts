@@ -1,10 +1,10 @@
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { withTransactionalId } from './transaction-call.js';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { withTransactionalId } from './transaction-call.ts';
 
 /** Later versions are for requests between Kafka's brokers. One refused partition keeps all others from being added. */
 export const addPartitionsToTxn: Handler<'AddPartitionsToTxn'> = {

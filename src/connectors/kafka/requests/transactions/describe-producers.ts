@@ -1,10 +1,10 @@
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { mapPartitions } from '../../session/lists.js';
-import { requireTopic } from '../../session/rights.js';
-import { partitionLog } from '../../topics/topics.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
-import type { DescribeProducersResponsePartitionResponse as PartitionResponse } from '../../wire/gen/messages.js';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { mapPartitions } from '../../session/lists.ts';
+import { requireTopic } from '../../session/rights.ts';
+import { partitionLog } from '../../topics/topics.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
+import type { DescribeProducersResponsePartitionResponse as PartitionResponse } from '../../wire/gen/messages.ts';
 
 /** The producers in one response. Further partitions get an error. */
 const RESPONSE_PRODUCERS_MAX = 200_000;

@@ -1,12 +1,12 @@
-import { failureOf } from '../../session/failures.js';
-import type { Call, Handler } from '../../session/handler.js';
-import { mapInSlices } from '../../session/lists.js';
-import { requireRight } from '../../session/rights.js';
-import { channelOf } from '../../topics/names.js';
-import { findTransaction, requireTransactionalId, type Transaction } from '../../transactions/transaction.js';
-import { ErrorCode } from '../../wire/errors.js';
-import type { DescribeTransactionsResponseTransactionState as State } from '../../wire/gen/messages.js';
-import { TRANSACTION_CODES } from './transaction-call.js';
+import { failureOf } from '../../session/failures.ts';
+import type { Call, Handler } from '../../session/handler.ts';
+import { mapInSlices } from '../../session/lists.ts';
+import { requireRight } from '../../session/rights.ts';
+import { channelOf } from '../../topics/names.ts';
+import { findTransaction, requireTransactionalId, type Transaction } from '../../transactions/transaction.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import type { DescribeTransactionsResponseTransactionState as State } from '../../wire/gen/messages.ts';
+import { TRANSACTION_CODES } from './transaction-call.ts';
 
 export const describeTransactions: Handler<'DescribeTransactions'> = {
   versions: [0, 0],

@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { withTransactionalId } from './transaction-call.js';
+import type { Handler } from '../../session/handler.ts';
+import { withTransactionalId } from './transaction-call.ts';
 
 /** Unlike Kafka, it answers after the markers have been written, so the producer can begin its next transaction at once. */
 export const endTxn: Handler<'EndTxn'> = {

@@ -1,8 +1,8 @@
-import { NO_PRODUCER } from '../../../../core/batch-types.js';
-import type { Handler } from '../../session/handler.js';
-import { newProducerId, type Producer } from '../../transactions/transaction.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { withTransactionalId } from './transaction-call.js';
+import { NO_PRODUCER } from '../../../../core/batch-types.ts';
+import type { Handler } from '../../session/handler.ts';
+import { newProducerId, type Producer } from '../../transactions/transaction.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { withTransactionalId } from './transaction-call.ts';
 
 const FENCED_FROM = 4;
 const NOBODY: Producer = { producerId: NO_PRODUCER, producerEpoch: -1 };

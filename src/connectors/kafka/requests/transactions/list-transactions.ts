@@ -1,9 +1,9 @@
-import { realTime } from '../../../../base/clock.js';
-import type { Handler } from '../../session/handler.js';
-import { transactionChannelOf } from '../../session/rights.js';
-import { summariesIn, TRANSACTION_STATES, type TransactionSummary } from '../../transactions/transaction.js';
-import { failureOf } from '../../session/failures.js';
-import { TRANSACTION_CODES } from './transaction-call.js';
+import { realTime } from '../../../../base/clock.ts';
+import type { Handler } from '../../session/handler.ts';
+import { transactionChannelOf } from '../../session/rights.ts';
+import { summariesIn, TRANSACTION_STATES, type TransactionSummary } from '../../transactions/transaction.ts';
+import { failureOf } from '../../session/failures.ts';
+import { TRANSACTION_CODES } from './transaction-call.ts';
 
 /** With the two that Kafka has and that never occur here. */
 const KNOWN_STATES = new Set<string>([...TRANSACTION_STATES, 'Dead', 'PrepareEpochFence']);

@@ -1,8 +1,8 @@
-import { failureOf, type FailureCodes } from '../../session/failures.js';
-import type { Call } from '../../session/handler.js';
-import { requireRight } from '../../session/rights.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { groupFailureOf } from '../groups/group-call.js';
+import { failureOf, type FailureCodes } from '../../session/failures.ts';
+import type { Call } from '../../session/handler.ts';
+import { requireRight } from '../../session/rights.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { groupFailureOf } from '../groups/group-call.ts';
 
 export const TRANSACTION_CODES: FailureCodes = {
   denied: ErrorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,

@@ -1,9 +1,9 @@
-import { AccessDenied } from '../../../../core/access/resource.js';
-import type { BatchOutcome, NewBatch } from '../../../../core/batch-types.js';
-import { BrokerError } from '../../../../core/errors.js';
-import type { TopicPartition } from '../../groups/offsets.js';
-import type { Call } from '../../session/handler.js';
-import { requireRight } from '../../session/rights.js';
+import { AccessDenied } from '../../../../core/access/resource.ts';
+import type { BatchOutcome, NewBatch } from '../../../../core/batch-types.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { TopicPartition } from '../../groups/offsets.ts';
+import type { Call } from '../../session/handler.ts';
+import { requireRight } from '../../session/rights.ts';
 import {
   findTransaction,
   isOngoing,
@@ -11,8 +11,8 @@ import {
   requireHolder,
   requireTransactionalId,
   type Transaction,
-} from '../../transactions/transaction.js';
-import { ErrorCode, KafkaError } from '../../wire/errors.js';
+} from '../../transactions/transaction.ts';
+import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 
 /** The first version of Produce whose clients know TRANSACTION_ABORTABLE, after which they can abort and go on. */
 const ABORTABLE_FROM = 11;

@@ -1,9 +1,9 @@
-import { GROUP_LIMITS } from '../../groups/limits.js';
-import type { NewOffset } from '../../groups/offsets.js';
-import type { Handler } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
-import { commitTopics, topicResults } from '../groups/commit-topics.js';
-import { groupRefusal, withTransactionalId } from './transaction-call.js';
+import { GROUP_LIMITS } from '../../groups/limits.ts';
+import type { NewOffset } from '../../groups/offsets.ts';
+import type { Handler } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
+import { commitTopics, topicResults } from '../groups/commit-topics.ts';
+import { groupRefusal, withTransactionalId } from './transaction-call.ts';
 
 /** No version has PRODUCER_FENCED. */
 const FENCED_FROM = Infinity;

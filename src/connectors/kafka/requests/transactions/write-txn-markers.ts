@@ -1,5 +1,5 @@
-import type { Handler } from '../../session/handler.js';
-import { ErrorCode } from '../../wire/errors.js';
+import type { Handler } from '../../session/handler.ts';
+import { ErrorCode } from '../../wire/errors.ts';
 
 /** `kafka-transactions.sh abort` sends it. It is refused, because the broker itself aborts the records of a hanging transaction. */
 export const writeTxnMarkers: Handler<'WriteTxnMarkers'> = {

@@ -1,5 +1,5 @@
-import type { AvroNode } from '../../../kit/schemas/avro-node.js';
-import { PairOutcomes, type Comparison, type Problem } from './problems.js';
+import type { AvroNode } from '../../../kit/schemas/avro-node.ts';
+import { PairOutcomes, type Comparison, type Problem } from './problems.ts';
 
 /** For each primitive type, the other types that it can read. */
 const PROMOTIONS: Readonly<Record<string, readonly string[]>> = {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { parseSchema } from '../formats/parse-schema.js';
-import type { SchemaType } from '../schema-source.js';
-import { readProblems } from './check.js';
+import { parseSchema } from '../formats/parse-schema.ts';
+import type { SchemaType } from '../schema-source.ts';
+import { readProblems } from './check.ts';
 
 /** The rules that `after` breaks as a reader of `before`, each with its place. */
 async function broken(type: SchemaType, before: unknown, after: unknown): Promise<string> {

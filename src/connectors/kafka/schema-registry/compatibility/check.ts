@@ -1,16 +1,16 @@
-import { StepBudget, StepLimitError } from '../../../../base/step-budget.js';
-import { cut } from '../../../kit/refusals/excerpt.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { CompatibilityLevel } from '../config.js';
-import { FORMAT_LIMITS } from '../formats/limits.js';
-import { parseSchema, type ParsedSchema } from '../formats/parse-schema.js';
-import type { Candidate } from '../store/candidate.js';
-import type { VersionRecord } from '../store/records.js';
-import type { StoredSchemas } from '../store/stored-schemas.js';
-import { avroProblems } from './avro.js';
-import { jsonSchemaProblems } from './json-schema.js';
-import { PROBLEMS_MAX, type Comparison } from './problems.js';
-import { protobufProblems } from './protobuf.js';
+import { StepBudget, StepLimitError } from '../../../../base/step-budget.ts';
+import { cut } from '../../../kit/refusals/excerpt.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { CompatibilityLevel } from '../config.ts';
+import { FORMAT_LIMITS } from '../formats/limits.ts';
+import { parseSchema, type ParsedSchema } from '../formats/parse-schema.ts';
+import type { Candidate } from '../store/candidate.ts';
+import type { VersionRecord } from '../store/records.ts';
+import type { StoredSchemas } from '../store/stored-schemas.ts';
+import { avroProblems } from './avro.ts';
+import { jsonSchemaProblems } from './json-schema.ts';
+import { PROBLEMS_MAX, type Comparison } from './problems.ts';
+import { protobufProblems } from './protobuf.ts';
 
 const MESSAGE_CHARS_MAX = 1_000;
 

@@ -1,5 +1,5 @@
-import type { StepBudget } from '../../../../base/step-budget.js';
-import type { JsonSchema, JsonSchemaObject } from '../formats/json-schema/keywords.js';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import type { JsonSchema, JsonSchemaObject } from '../formats/json-schema/keywords.ts';
 
 /** The keywords that restrict a value, other than those that `flatten` takes apart. `format` and `default` only describe one. */
 export const RESTRICTING = new Set(

@@ -1,11 +1,11 @@
-import { isObject } from '../../../../base/json.js';
-import { BoundedRegex } from '../../../../base/regex/bounded-regex.js';
-import type { StepBudget } from '../../../../base/step-budget.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { JsonSchema, JsonSchemaObject } from '../formats/json-schema/keywords.js';
-import type { AllOfCache } from './json-conjunction.js';
-import { typesOf, type KeywordPair } from './json-values.js';
-import type { Problem } from './problems.js';
+import { isObject } from '../../../../base/json.ts';
+import { BoundedRegex } from '../../../../base/regex/bounded-regex.ts';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { JsonSchema, JsonSchemaObject } from '../formats/json-schema/keywords.ts';
+import type { AllOfCache } from './json-conjunction.ts';
+import { typesOf, type KeywordPair } from './json-values.ts';
+import type { Problem } from './problems.ts';
 
 interface Tools {
   readonly compare: (reader: JsonSchema, writer: JsonSchema, path: string) => readonly Problem[];

@@ -3,14 +3,14 @@ import {
   type JsonSchemaObject,
   hasSubschemas,
   subschemasOf,
-} from '../formats/json-schema/keywords.js';
-import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
-import { containerProblems, PatternMatcher } from './json-containers.js';
-import { AllOfCache, flatten, type Choice, type Conjunction, RESTRICTING } from './json-conjunction.js';
-import { typesOf, valueProblems } from './json-values.js';
-import { PairOutcomes, type Comparison, type Problem } from './problems.js';
-import { isObject } from '../../../../base/json.js';
-import { withSortedKeys } from '../formats/json-text.js';
+} from '../formats/json-schema/keywords.ts';
+import type { ParsedJsonSchema } from '../formats/json-schema/parse.ts';
+import { containerProblems, PatternMatcher } from './json-containers.ts';
+import { AllOfCache, flatten, type Choice, type Conjunction, RESTRICTING } from './json-conjunction.ts';
+import { typesOf, valueProblems } from './json-values.ts';
+import { PairOutcomes, type Comparison, type Problem } from './problems.ts';
+import { isObject } from '../../../../base/json.ts';
+import { withSortedKeys } from '../formats/json-text.ts';
 
 /** The pairs of subschemas that one comparison tests for equality. After that, all count as different and are compared by the rules. */
 const PAIRS_MAX = 100_000;

@@ -1,6 +1,6 @@
-import type { JsonSchemaObject } from '../formats/json-schema/keywords.js';
-import { withSortedKeys } from '../formats/json-text.js';
-import type { Comparison, Problem } from './problems.js';
+import type { JsonSchemaObject } from '../formats/json-schema/keywords.ts';
+import { withSortedKeys } from '../formats/json-text.ts';
+import type { Comparison, Problem } from './problems.ts';
 
 /** The keywords of two schemas for the same value. */
 export interface KeywordPair {

@@ -1,5 +1,5 @@
-import type { StepBudget } from '../../../../base/step-budget.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
 
 /** The problems that are reported for one pair of schemas. */
 export const PROBLEMS_MAX = 20;

@@ -7,7 +7,7 @@ import {
 } from '@bufbuild/protobuf';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
 import { FeatureSet_FieldPresence, FieldDescriptorProto_Label } from '@bufbuild/protobuf/wkt';
-import type { Comparison, Problem } from './problems.js';
+import type { Comparison, Problem } from './problems.ts';
 
 /** The types that have one encoding, so that each can read the others. */
 const INTERCHANGEABLE = [

@@ -1,6 +1,6 @@
-import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../../base/json-depth.js';
-import { isObject } from '../../../../base/json.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
+import { isJsonTooDeep, JSON_DEPTH_MAX } from '../../../../base/json-depth.ts';
+import { isObject } from '../../../../base/json.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
 
 /** Throws `SchemaError`. */
 export function parseSchemaJson(text: string): unknown {

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { ODD_DECLARATIONS, OPTIONS, RULES } from '../../../../../test/support/schemas/protobuf.js';
-import type { SchemaReference, SchemaSource, SchemaType } from '../schema-source.js';
-import { parseSchema, type ParsedSchema } from './parse-schema.js';
-import { BUILT_IN_TEXTS, WELL_KNOWN_FILES } from './protobuf/built-in-files.js';
-import type { ParsedProtobuf } from './protobuf/parse.js';
+import { ODD_DECLARATIONS, OPTIONS, RULES } from '../../../../../test/support/schemas/protobuf.ts';
+import type { SchemaReference, SchemaSource, SchemaType } from '../schema-source.ts';
+import { parseSchema, type ParsedSchema } from './parse-schema.ts';
+import { BUILT_IN_TEXTS, WELL_KNOWN_FILES } from './protobuf/built-in-files.ts';
+import type { ParsedProtobuf } from './protobuf/parse.ts';
 
 const referenceTo = (name: string): SchemaReference => ({ name, subject: name, version: 1 });
 

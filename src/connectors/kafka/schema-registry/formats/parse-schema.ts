@@ -1,11 +1,11 @@
-import { Slice } from '../../../../base/slices.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { Schema, SchemaSource } from '../schema-source.js';
-import { parseAvro, type ParsedAvro } from './avro/parse.js';
-import { parseJsonSchema, type ParsedJsonSchema } from './json-schema/parse.js';
-import { FORMAT_LIMITS } from './limits.js';
-import { parseProtobuf, type ParsedProtobuf } from './protobuf/parse.js';
-import { resolveReferences } from './references.js';
+import { Slice } from '../../../../base/slices.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { Schema, SchemaSource } from '../schema-source.ts';
+import { parseAvro, type ParsedAvro } from './avro/parse.ts';
+import { parseJsonSchema, type ParsedJsonSchema } from './json-schema/parse.ts';
+import { FORMAT_LIMITS } from './limits.ts';
+import { parseProtobuf, type ParsedProtobuf } from './protobuf/parse.ts';
+import { resolveReferences } from './references.ts';
 
 export type ParsedSchema = ParsedAvro | ParsedProtobuf | ParsedJsonSchema;
 

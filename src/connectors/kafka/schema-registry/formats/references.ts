@@ -1,6 +1,6 @@
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { Schema, SchemaReference, SchemaSource } from '../schema-source.js';
-import { FORMAT_LIMITS } from './limits.js';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { Schema, SchemaReference, SchemaSource } from '../schema-source.ts';
+import { FORMAT_LIMITS } from './limits.ts';
 
 /** The texts of all schemas that a schema refers to, directly or not, by the name of the reference. Each comes after those that it uses. */
 export type Dependencies = ReadonlyMap<string, string>;

@@ -1,7 +1,7 @@
-import { parseSchema } from '../formats/parse-schema.js';
-import type { StoredSchema, VersionRecord } from '../store/records.js';
-import { absoluteSubject, contextOf } from '../subject-names.js';
-import type { Call } from './call.js';
+import { parseSchema } from '../formats/parse-schema.ts';
+import type { StoredSchema, VersionRecord } from '../store/records.ts';
+import { absoluteSubject, contextOf } from '../subject-names.ts';
+import type { Call } from './call.ts';
 
 /** The schema's text in the `format` that the request asks for. A format that the type does not have is ignored. */
 export async function formattedText({ query, schemas }: Call, schema: StoredSchema): Promise<string> {

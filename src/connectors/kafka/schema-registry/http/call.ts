@@ -1,10 +1,10 @@
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import { cut } from '../../../kit/refusals/excerpt.js';
-import { RegistryCode, RegistryError } from '../errors.js';
-import { NUMBER_MAX } from '../store/records.js';
-import type { SchemaStore } from '../store/schema-store.js';
-import type { StoredSchemas } from '../store/stored-schemas.js';
-import { absoluteSubject, ANY_CONTEXT, checkSubject, withoutContext } from '../subject-names.js';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import { cut } from '../../../kit/refusals/excerpt.ts';
+import { RegistryCode, RegistryError } from '../errors.ts';
+import { NUMBER_MAX } from '../store/records.ts';
+import type { SchemaStore } from '../store/schema-store.ts';
+import type { StoredSchemas } from '../store/stored-schemas.ts';
+import { absoluteSubject, ANY_CONTEXT, checkSubject, withoutContext } from '../subject-names.ts';
 
 /** An answer that is sent as it is, and not as a JSON string. */
 export class BareText {

@@ -6,10 +6,10 @@ import {
   type Declaration,
   type Needs,
   type Right,
-} from '../../../kit/access/declarations.js';
-import { channelOfSubject, REGISTRY_CHANNEL, seesAsReference } from '../access.js';
-import type { StoredSchemas } from '../store/stored-schemas.js';
-import type { Call, Handler } from './call.js';
+} from '../../../kit/access/declarations.ts';
+import { channelOfSubject, REGISTRY_CHANNEL, seesAsReference } from '../access.ts';
+import type { StoredSchemas } from '../store/stored-schemas.ts';
+import type { Call, Handler } from './call.ts';
 
 type Rights = Declaration<Call>;
 

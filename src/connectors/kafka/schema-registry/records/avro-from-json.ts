@@ -1,11 +1,11 @@
 // Writes plain JSON as binary Avro. The library is not used, because it rounds large integers and its work has no limit.
-import { keepingNumbers, stringifyMember } from '../../../../base/exact-json.js';
-import { isObject } from '../../../../base/json.js';
-import { StepBudget } from '../../../../base/step-budget.js';
-import type { AvroNode } from '../../../kit/schemas/avro-node.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import { fromBase64 } from '../../records/tags.js';
-import { decimalOf, isUuid, parseDecimal, parseTime, timeTypeOf } from './avro-logical-types.js';
+import { keepingNumbers, stringifyMember } from '../../../../base/exact-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { StepBudget } from '../../../../base/step-budget.ts';
+import type { AvroNode } from '../../../kit/schemas/avro-node.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import { fromBase64 } from '../../records/tags.ts';
+import { decimalOf, isUuid, parseDecimal, parseTime, timeTypeOf } from './avro-logical-types.ts';
 
 /** Each value takes a step for every branch of a union that is tried, and a long text takes more. */
 const STEPS_MAX = 200_000;

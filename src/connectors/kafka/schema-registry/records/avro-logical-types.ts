@@ -1,5 +1,5 @@
 // Avro's logical types as JSON. As the specification asks, one that is unknown or invalid is read as its underlying type.
-import type { AvroNode } from '../../../kit/schemas/avro-node.js';
+import type { AvroNode } from '../../../kit/schemas/avro-node.ts';
 
 /** The digits of a larger decimal would take too long to compute. */
 const DECIMAL_DIGITS_MAX = 1000;

@@ -1,10 +1,10 @@
 // Everything here is cheap to load. The codecs and the client of an external registry are imported at their first use.
-import { SystemClock } from '../../../../base/clock.js';
-import type { Client } from '../../../../core/access/gatekeeper.js';
-import type { Broker } from '../../../../core/broker-api.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { inSlices } from '../../../../base/slices.js';
-import type { BodyDecoder } from '../../../kit/decoding/body-decoder.js';
+import { SystemClock } from '../../../../base/clock.ts';
+import type { Client } from '../../../../core/access/gatekeeper.ts';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { inSlices } from '../../../../base/slices.ts';
+import type { BodyDecoder } from '../../../kit/decoding/body-decoder.ts';
 import type {
   DecodedMessage,
   Decoding,
@@ -13,26 +13,26 @@ import type {
   SchemaChoice,
   SchemaVersion,
   Subject,
-} from '../../../kit/decoding/schema-catalog.js';
-import type { PortableMessage } from '../../../kit/portable/message.js';
-import { channelOf, TOPIC_KIND } from '../../topics/names.js';
-import { REGISTRY_CHANNEL, seesSchema, channelOfName } from '../access.js';
-import type { SchemaSource, SubjectVersion } from '../schema-source.js';
-import { StoredSchemas } from '../store/stored-schemas.js';
-import { withoutContext } from '../subject-names.js';
-import { Codecs, unavailable, type NoCodec } from './codecs.js';
-import type { ExternalSource } from './external-source.js';
-import { type SchemaId, writePrefix } from './frame.js';
-import { RecordDecoder, type FindCodec } from './record-decoder.js';
-import { decodeRecord } from './routed-record.js';
-import { shownAddress, type ExternalSettings } from './config.js';
-import { ANY_ACCESS } from '../../../../core/access/resource.js';
+} from '../../../kit/decoding/schema-catalog.ts';
+import type { PortableMessage } from '../../../kit/portable/message.ts';
+import { channelOf, TOPIC_KIND } from '../../topics/names.ts';
+import { REGISTRY_CHANNEL, seesSchema, channelOfName } from '../access.ts';
+import type { SchemaSource, SubjectVersion } from '../schema-source.ts';
+import { StoredSchemas } from '../store/stored-schemas.ts';
+import { withoutContext } from '../subject-names.ts';
+import { Codecs, unavailable, type NoCodec } from './codecs.ts';
+import type { ExternalSource } from './external-source.ts';
+import { type SchemaId, writePrefix } from './frame.ts';
+import { RecordDecoder, type FindCodec } from './record-decoder.ts';
+import { decodeRecord } from './routed-record.ts';
+import { shownAddress, type ExternalSettings } from './config.ts';
+import { ANY_ACCESS } from '../../../../core/access/resource.ts';
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../../../base/bytes.js';
-import { jsonLimitProblem } from '../../../../base/json-limits.js';
-import { tryParseJson } from '../../../../base/json.js';
-import { problemOf } from '../../../kit/schemas/schema-error.js';
-import type { Codec } from './codec.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { jsonLimitProblem } from '../../../../base/json-limits.ts';
+import { tryParseJson } from '../../../../base/json.ts';
+import { problemOf } from '../../../kit/schemas/schema-error.ts';
+import type { Codec } from './codec.ts';
 
 const FORBIDDEN: NoCodec = { failure: 'invalid', reason: 'is in no subject that this user has a right to' };
 
@@ -217,7 +217,7 @@ class RegistryCatalog implements SchemaCatalog {
 
   async #open(): Promise<SchemaSource> {
     if (this.externalUrl === undefined) return this.#own;
-    const loaded = await import('./external-source.js');
+    const loaded = await import('./external-source.ts');
     return (this.#external ??= new loaded.ExternalSource(this.#settings, new SystemClock()));
   }
 }

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import type { DecodedStep } from '../../../kit/decoding/body-decoder.js';
-import type { Frame } from './frame.js';
+import type { DecodedStep } from '../../../kit/decoding/body-decoder.ts';
+import type { Frame } from './frame.ts';
 
 export const JSON_ENCODING = 'Schema Registry JSON';
 

@@ -2,11 +2,11 @@ import avro from 'avsc';
 import * as fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, it } from 'vitest';
-import type { DecodedStep } from '../../../kit/decoding/body-decoder.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { Schema, SchemaSource, SchemaType } from '../schema-source.js';
-import { CACHE_LIMITS, Codecs } from './codecs.js';
-import { compileCodec } from './compile-codec.js';
+import type { DecodedStep } from '../../../kit/decoding/body-decoder.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { Schema, SchemaSource, SchemaType } from '../schema-source.ts';
+import { CACHE_LIMITS, Codecs } from './codecs.ts';
+import { compileCodec } from './compile-codec.ts';
 
 const hex = (digits: string): Buffer => Buffer.from(digits.replaceAll(' ', ''), 'hex');
 

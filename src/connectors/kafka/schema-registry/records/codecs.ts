@@ -1,8 +1,8 @@
-import type { DecodingProblem } from '../../../kit/decoding/body-decoder.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { SchemaSource } from '../schema-source.js';
-import type { Codec } from './codec.js';
-import type { SchemaId } from './frame.js';
+import type { DecodingProblem } from '../../../kit/decoding/body-decoder.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { SchemaSource } from '../schema-source.ts';
+import type { Codec } from './codec.ts';
+import type { SchemaId } from './frame.ts';
 
 /** The codecs that were used least recently are dropped first. `chars` counts the texts of their schemas. */
 export const CACHE_LIMITS = { codecs: 1_000, chars: 8 * 2 ** 20 } as const;
@@ -46,7 +46,7 @@ export class Codecs {
       const source = await this.#openSource();
       const schema = await (typeof id === 'number' ? source.schemaById(id) : source.schemaByGuid(id));
       if (schema === undefined) return { failure: 'missing', reason: 'the registry does not have' };
-      const { compileCodec } = await import('./compile-codec.js');
+      const { compileCodec } = await import('./compile-codec.ts');
       const { codec, size } = await compileCodec(schema, source);
       return this.#keep(id, codec, size);
     } catch (error) {

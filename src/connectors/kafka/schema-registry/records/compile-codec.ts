@@ -1,12 +1,12 @@
-import { JsonWriter } from '../../../kit/decoding/json-writer.js';
-import { writeAvroJson } from '../../../kit/schemas/avro-to-json.js';
-import { parseSchema } from '../formats/parse-schema.js';
-import type { Schema, SchemaSource } from '../schema-source.js';
-import { encodeAvro } from './avro-from-json.js';
-import { logicalJson } from './avro-logical-types.js';
-import type { Codec } from './codec.js';
-import { jsonCodec } from './json-codec.js';
-import { protobufCodec } from './protobuf-codec.js';
+import { JsonWriter } from '../../../kit/decoding/json-writer.ts';
+import { writeAvroJson } from '../../../kit/schemas/avro-to-json.ts';
+import { parseSchema } from '../formats/parse-schema.ts';
+import type { Schema, SchemaSource } from '../schema-source.ts';
+import { encodeAvro } from './avro-from-json.ts';
+import { logicalJson } from './avro-logical-types.ts';
+import type { Codec } from './codec.ts';
+import { jsonCodec } from './json-codec.ts';
+import { protobufCodec } from './protobuf-codec.ts';
 
 /** `size` is the length of the schema's text and of those that it refers to. Rejects as `parseSchema` does. */
 export async function compileCodec(

@@ -1,6 +1,6 @@
 import * as v from 'valibot';
-import { setting, textSetting, wholeSetting } from '../../../../input/schemas/settings.js';
-import { textLike } from '../../../../input/schemas/shapes.js';
+import { setting, textSetting, wholeSetting } from '../../../../input/schemas/settings.ts';
+import { textLike } from '../../../../input/schemas/shapes.ts';
 
 const address = v.pipe(
   v.string(),

@@ -1,15 +1,15 @@
 import { unescape } from 'node:querystring';
 import * as v from 'valibot';
-import type { Clock } from '../../../../base/clock.js';
-import { isJsonTooDeep } from '../../../../base/json-depth.js';
-import { tryParseJson } from '../../../../base/json.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { OutgoingHttp } from '../../../../transport/outgoing/http-client.js';
-import { SCHEMA_TYPES } from '../config.js';
-import type { Schema, SchemaSource, SubjectVersion } from '../schema-source.js';
-import { absoluteSubject, contextNamed, contextOf, withoutContext } from '../subject-names.js';
-import type { SchemaId } from './frame.js';
-import { shownAddress, type ExternalSettings } from './config.js';
+import type { Clock } from '../../../../base/clock.ts';
+import { isJsonTooDeep } from '../../../../base/json-depth.ts';
+import { tryParseJson } from '../../../../base/json.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { OutgoingHttp } from '../../../../transport/outgoing/http-client.ts';
+import { SCHEMA_TYPES } from '../config.ts';
+import type { Schema, SchemaSource, SubjectVersion } from '../schema-source.ts';
+import { absoluteSubject, contextNamed, contextOf, withoutContext } from '../subject-names.ts';
+import type { SchemaId } from './frame.ts';
+import { shownAddress, type ExternalSettings } from './config.ts';
 
 export const EXTERNAL_LIMITS = {
   connections: 4,

@@ -1,9 +1,9 @@
 // The two ways in which a record names its schema: a prefix before the data, or a header beside it.
 import { isUtf8 } from 'node:buffer';
-import { bufferOf } from '../../../../base/bytes.js';
-import type { EncodedBody } from '../../../kit/decoding/body-decoder.js';
-import { ADDED } from '../../../kit/portable/additions.js';
-import { BINARY_KEY_TAG, fromBase64, KEY_TAG } from '../../records/tags.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import type { EncodedBody } from '../../../kit/decoding/body-decoder.ts';
+import { ADDED } from '../../../kit/portable/additions.ts';
+import { BINARY_KEY_TAG, fromBase64, KEY_TAG } from '../../records/tags.ts';
 
 export const SCHEMA_HEADERS = { value: '__value_schema_id', key: '__key_schema_id' } as const;
 export type Part = keyof typeof SCHEMA_HEADERS;

@@ -1,13 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import { runInNewContext } from 'node:vm';
 import { validate, type Schema, type SchemaDraft, type ValidationResult } from '@cfworker/json-schema';
-import { readBodyJson } from '../../../../base/body-json.js';
-import { isObject } from '../../../../base/json.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
-import { bundleOf } from '../formats/json-schema/bundle.js';
-import type { JsonSchema } from '../formats/json-schema/keywords.js';
-import type { ParsedJsonSchema } from '../formats/json-schema/parse.js';
-import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
+import { readBodyJson } from '../../../../base/body-json.ts';
+import { isObject } from '../../../../base/json.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
+import { bundleOf } from '../formats/json-schema/bundle.ts';
+import type { JsonSchema } from '../formats/json-schema/keywords.ts';
+import type { ParsedJsonSchema } from '../formats/json-schema/parse.ts';
+import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.ts';
 
 /** Longer data is not parsed only to see whether it is JSON. */
 const PARSED_BYTES_MAX = 256 * 1024;

@@ -1,15 +1,15 @@
 import { fromJson, toBinary, type DescFile, type DescMessage, type JsonValue } from '@bufbuild/protobuf';
-import { parseExactJson } from '../../../../base/exact-json.js';
-import { StepBudget } from '../../../../base/step-budget.js';
-import { JsonWriter } from '../../../kit/decoding/json-writer.js';
-import { unsignedOf, valueEnd, WIRE, wireFieldsOf } from '../../../kit/decoding/protobuf-fields.js';
-import { chargeProtobufJson } from '../../../kit/schemas/protobuf-json-cost.js';
-import { writeProtobufJson } from '../../../kit/schemas/protobuf-to-json.js';
-import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.js';
-import type { ParsedProtobuf } from '../formats/protobuf/parse.js';
-import { zigzag } from './avro-from-json.js';
-import type { Codec } from './codec.js';
-import type { Frame } from './frame.js';
+import { parseExactJson } from '../../../../base/exact-json.ts';
+import { StepBudget } from '../../../../base/step-budget.ts';
+import { JsonWriter } from '../../../kit/decoding/json-writer.ts';
+import { unsignedOf, valueEnd, WIRE, wireFieldsOf } from '../../../kit/decoding/protobuf-fields.ts';
+import { chargeProtobufJson } from '../../../kit/schemas/protobuf-json-cost.ts';
+import { writeProtobufJson } from '../../../kit/schemas/protobuf-to-json.ts';
+import { problemOf, SchemaError } from '../../../kit/schemas/schema-error.ts';
+import type { ParsedProtobuf } from '../formats/protobuf/parse.ts';
+import { zigzag } from './avro-from-json.ts';
+import type { Codec } from './codec.ts';
+import type { Frame } from './frame.ts';
 
 /** No field has a lower tag, so data that begins with a lower byte begins with message indexes. */
 const TAG_MIN = 8;

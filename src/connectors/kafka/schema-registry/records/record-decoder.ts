@@ -2,11 +2,11 @@ import {
   type BodyDecoder,
   type DecoderResult,
   type EncodedBody,
-} from '../../../kit/decoding/body-decoder.js';
-import { problemOf } from '../../../kit/schemas/schema-error.js';
-import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.js';
-import type { NoCodec } from './codecs.js';
-import { PREFIX_BYTES, readFrame, type Frame, type Part, type SchemaId } from './frame.js';
+} from '../../../kit/decoding/body-decoder.ts';
+import { problemOf } from '../../../kit/schemas/schema-error.ts';
+import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.ts';
+import type { NoCodec } from './codecs.ts';
+import { PREFIX_BYTES, readFrame, type Frame, type Part, type SchemaId } from './frame.ts';
 
 /** Few registries have higher ids, so data with an unknown one is more likely something else, such as UTF-16. */
 const LIKELY_ID_MAX = 2 ** 24 - 1;

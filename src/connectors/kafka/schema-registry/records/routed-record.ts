@@ -1,24 +1,24 @@
 // What a route with `decode` makes of a message.
-import { bufferOf } from '../../../../base/bytes.js';
-import { BrokerError } from '../../../../core/errors.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { BrokerError } from '../../../../core/errors.ts';
 import {
   formatKey,
   type DecodedStep,
   type DecoderResult,
   type EncodedBody,
-} from '../../../kit/decoding/body-decoder.js';
-import type { DecodedMessage, Decoding } from '../../../kit/decoding/schema-catalog.js';
-import { ADDED } from '../../../kit/portable/additions.js';
+} from '../../../kit/decoding/body-decoder.ts';
+import type { DecodedMessage, Decoding } from '../../../kit/decoding/schema-catalog.ts';
+import { ADDED } from '../../../kit/portable/additions.ts';
 import {
   attributeTags,
   NO_BODY,
   type Attribute,
   type PortableMessage,
-} from '../../../kit/portable/message.js';
-import { HEADERS_TAG, headersTagWithout } from '../../records/tags.js';
-import { PREFIX, topicOfChannel } from '../../topics/names.js';
-import { PREFIX_BYTES, readFrame, SCHEMA_HEADERS, type Part, type SchemaId } from './frame.js';
-import { LONG_BYTES, type RecordDecoder } from './record-decoder.js';
+} from '../../../kit/portable/message.ts';
+import { HEADERS_TAG, headersTagWithout } from '../../records/tags.ts';
+import { PREFIX, topicOfChannel } from '../../topics/names.ts';
+import { PREFIX_BYTES, readFrame, SCHEMA_HEADERS, type Part, type SchemaId } from './frame.ts';
+import { LONG_BYTES, type RecordDecoder } from './record-decoder.ts';
 
 /** What a route's key and value may expand to. */
 const ROUTED_BYTES_MAX = { key: 16 * 1024, value: 4 * 2 ** 20 } as const;

@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { cut } from '../../../kit/refusals/excerpt.js';
-import { SchemaError } from '../../../kit/schemas/schema-error.js';
-import { RegistryCode, RegistryError } from '../errors.js';
-import { withSortedKeys } from '../formats/json-text.js';
-import { FORMAT_LIMITS } from '../formats/limits.js';
-import { parseSchema, type ParsedSchema } from '../formats/parse-schema.js';
-import type { Schema, SchemaReference } from '../schema-source.js';
-import { isLive, type SchemaMetadata, type StoredSchema, type VersionRecord } from './records.js';
-import type { StoredSchemas } from './stored-schemas.js';
+import { cut } from '../../../kit/refusals/excerpt.ts';
+import { SchemaError } from '../../../kit/schemas/schema-error.ts';
+import { RegistryCode, RegistryError } from '../errors.ts';
+import { withSortedKeys } from '../formats/json-text.ts';
+import { FORMAT_LIMITS } from '../formats/limits.ts';
+import { parseSchema, type ParsedSchema } from '../formats/parse-schema.ts';
+import type { Schema, SchemaReference } from '../schema-source.ts';
+import { isLive, type SchemaMetadata, type StoredSchema, type VersionRecord } from './records.ts';
+import type { StoredSchemas } from './stored-schemas.ts';
 
 const PROBLEM_CHARS_MAX = 1_000;
 /** The latest versions of a subject that are parsed to find a schema that is written differently. */

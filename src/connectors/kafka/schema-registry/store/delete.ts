@@ -1,4 +1,4 @@
-import { RegistryCode, RegistryError, subjectNotFound, versionNotFound } from '../errors.js';
+import { RegistryCode, RegistryError, subjectNotFound, versionNotFound } from '../errors.ts';
 import {
   isLive,
   numberKey,
@@ -8,10 +8,10 @@ import {
   VERSION_KIND,
   versionKey,
   type VersionRecord,
-} from './records.js';
-import type { SchemaStore, Transaction } from './schema-store.js';
-import { changeSettings, requireWritable } from './settings.js';
-import type { StoredSchemas } from './stored-schemas.js';
+} from './records.ts';
+import type { SchemaStore, Transaction } from './schema-store.ts';
+import { changeSettings, requireWritable } from './settings.ts';
+import type { StoredSchemas } from './stored-schemas.ts';
 
 /** Returns the versions that it has deleted. Throws RegistryError. */
 export function deleteSubject(

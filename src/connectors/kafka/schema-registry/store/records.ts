@@ -1,6 +1,6 @@
-import type { RegistryIndex } from '../../../../core/registry/types.js';
-import type { CompatibilityLevel } from '../config.js';
-import type { Schema } from '../schema-source.js';
+import type { RegistryIndex } from '../../../../core/registry/types.ts';
+import type { CompatibilityLevel } from '../config.ts';
+import type { Schema } from '../schema-source.ts';
 
 /** `StoredSchema` by id. An entry never changes. */
 export const SCHEMA_KIND = 'kafka.schema';

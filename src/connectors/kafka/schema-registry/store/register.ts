@@ -1,6 +1,6 @@
-import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.js';
-import { CompatibilityCheck } from '../compatibility/check.js';
-import { notPermitted, RegistryCode, RegistryError } from '../errors.js';
+import { REGISTRY_VALUE_BYTES_MAX } from '../../../../core/registry/change-steps.ts';
+import { CompatibilityCheck } from '../compatibility/check.ts';
+import { notPermitted, RegistryCode, RegistryError } from '../errors.ts';
 import {
   findVersion,
   guidOf,
@@ -11,7 +11,7 @@ import {
   type Candidate,
   type SubmittedSchema,
   invalidSchema,
-} from './candidate.js';
+} from './candidate.ts';
 import {
   isLive,
   NUMBER_MAX,
@@ -23,12 +23,12 @@ import {
   versionKey,
   type StoredSchema,
   type VersionRecord,
-} from './records.js';
-import type { SchemaStore, Transaction } from './schema-store.js';
-import { requireWritable } from './settings.js';
-import { defaultProblem, nameProblem, namespaceProblem } from '../formats/avro/validate.js';
-import type { ParsedSchema } from '../formats/parse-schema.js';
-import { REGISTRY_POINTS } from '../strict-points.js';
+} from './records.ts';
+import type { SchemaStore, Transaction } from './schema-store.ts';
+import { requireWritable } from './settings.ts';
+import { defaultProblem, nameProblem, namespaceProblem } from '../formats/avro/validate.ts';
+import type { ParsedSchema } from '../formats/parse-schema.ts';
+import { REGISTRY_POINTS } from '../strict-points.ts';
 
 /** With the soft-deleted ones. A request's work grows with the versions of its subject. */
 const SUBJECT_VERSIONS_MAX = 10_000;

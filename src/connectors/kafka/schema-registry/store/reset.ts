@@ -1,6 +1,6 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import type { Change } from '../../../../core/registry/types.js';
-import type { SavedResources } from '../../../kit/connector.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import type { SavedResources } from '../../../kit/connector.ts';
 import {
   COUNTER_KIND,
   DELETED_KIND,
@@ -9,7 +9,7 @@ import {
   SCHEMA_KIND,
   VERSION_KIND,
   type VersionRecord,
-} from './records.js';
+} from './records.ts';
 
 const KEPT_KINDS = new Set([SCHEMA_KIND, REFERENCE_KIND, DELETED_KIND, COUNTER_KIND]);
 

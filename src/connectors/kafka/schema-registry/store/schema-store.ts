@@ -1,8 +1,8 @@
-import type { Broker } from '../../../../core/broker-api.js';
-import { retryOnConflict } from '../../../../core/registry/conflicts.js';
-import type { Change } from '../../../../core/registry/types.js';
-import type { StrictMode } from '../../../../core/strict/strict-mode.js';
-import { notPermitted } from '../errors.js';
+import type { Broker } from '../../../../core/broker-api.ts';
+import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import type { StrictMode } from '../../../../core/strict/strict-mode.ts';
+import { notPermitted } from '../errors.ts';
 import {
   COUNTER_KEY,
   COUNTER_KIND,
@@ -12,8 +12,8 @@ import {
   SCHEMA_KIND,
   VERSION_KIND,
   type SETTINGS_KIND,
-} from './records.js';
-import { StoredSchemas } from './stored-schemas.js';
+} from './records.ts';
+import { StoredSchemas } from './stored-schemas.ts';
 
 /** The deleted ids whose schemas are remembered. The lowest are forgotten first. */
 const DELETED_IDS_MAX = 10_000;

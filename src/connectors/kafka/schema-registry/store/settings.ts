@@ -1,8 +1,8 @@
-import { notPermitted } from '../errors.js';
-import { GLOBAL_CONTEXT, withoutContext } from '../subject-names.js';
-import { GLOBAL, isLive, SETTINGS_KIND, type Mode, type SubjectSettings } from './records.js';
-import type { SchemaStore, Transaction } from './schema-store.js';
-import type { StoredSchemas } from './stored-schemas.js';
+import { notPermitted } from '../errors.ts';
+import { GLOBAL_CONTEXT, withoutContext } from '../subject-names.ts';
+import { GLOBAL, isLive, SETTINGS_KIND, type Mode, type SubjectSettings } from './records.ts';
+import type { SchemaStore, Transaction } from './schema-store.ts';
+import type { StoredSchemas } from './stored-schemas.ts';
 
 export function requireWritable(schemas: StoredSchemas, subject: string): void {
   if (!schemas.settings(subject).mode.startsWith('READONLY')) return;

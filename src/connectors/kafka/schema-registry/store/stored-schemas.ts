@@ -1,8 +1,8 @@
-import { inSlices } from '../../../../base/slices.js';
-import type { RegistryEntry, RegistryView } from '../../../../core/registry/types.js';
-import type { CompatibilityLevel } from '../config.js';
-import type { Schema, SchemaSource, SubjectVersion } from '../schema-source.js';
-import { ANY_CONTEXT, contextOf, GLOBAL_CONTEXT, withoutContext } from '../subject-names.js';
+import { inSlices } from '../../../../base/slices.ts';
+import type { RegistryEntry, RegistryView } from '../../../../core/registry/types.ts';
+import type { CompatibilityLevel } from '../config.ts';
+import type { Schema, SchemaSource, SubjectVersion } from '../schema-source.ts';
+import { ANY_CONTEXT, contextOf, GLOBAL_CONTEXT, withoutContext } from '../subject-names.ts';
 import {
   BY_DIGEST,
   BY_GUID,
@@ -20,7 +20,7 @@ import {
   type StoredSchema,
   type SubjectSettings,
   type VersionRecord,
-} from './records.js';
+} from './records.ts';
 
 /** Reads the built-in registry. It checks no access rules. In a cluster, the caller must know that this node's registry is current. */
 export class StoredSchemas implements SchemaSource {

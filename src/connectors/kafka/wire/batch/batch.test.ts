@@ -9,12 +9,12 @@ import {
   SAMPLE_TIME,
   sampleRecords,
   withPayload,
-} from '../../../../../test/support/kafka/batches.js';
-import { errorName, KafkaError } from '../errors.js';
-import { buildBatch } from './build.js';
-import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
-import { buildControlBatch, readTransactionOutcome } from './control.js';
-import { crc32c } from './crc32c.js';
+} from '../../../../../test/support/kafka/batches.ts';
+import { errorName, KafkaError } from '../errors.ts';
+import { buildBatch } from './build.ts';
+import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.ts';
+import { buildControlBatch, readTransactionOutcome } from './control.ts';
+import { crc32c } from './crc32c.ts';
 import {
   BATCH_HEADER_BYTES,
   hasValidCrc,
@@ -24,10 +24,10 @@ import {
   setLogAppendTime,
   setMaxTimestamp,
   splitBatches,
-} from './header.js';
-import { RECORD_HEADERS_MAX } from './record-cursor.js';
-import { readRecords } from './records.js';
-import { RecordError, validateBatch } from './validate.js';
+} from './header.ts';
+import { RECORD_HEADERS_MAX } from './record-cursor.ts';
+import { readRecords } from './records.ts';
+import { RecordError, validateBatch } from './validate.ts';
 
 const CODECS = ['gzip', 'snappy', 'lz4', 'zstd'] as const;
 const OTHER_CLIENTS = [

@@ -1,4 +1,4 @@
-import { writeInt64 } from '../bytes.js';
+import { writeInt64 } from '../bytes.ts';
 import {
   AT,
   ATTRIBUTE,
@@ -8,8 +8,8 @@ import {
   NO_TIMESTAMP,
   updateCrc,
   type BatchHeader,
-} from './header.js';
-import type { KafkaRecord } from './records.js';
+} from './header.ts';
+import type { KafkaRecord } from './records.ts';
 
 /** The offset defaults to the next one, the timestamp to none, and the key and the value to null. */
 export type NewRecord = Partial<KafkaRecord>;

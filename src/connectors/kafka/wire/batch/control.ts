@@ -1,8 +1,8 @@
 // A transaction ends with a control batch in each of its partitions. The batch's one record says how it ended.
-import { asBuffer } from '../bytes.js';
-import { buildBatch } from './build.js';
-import { readBatchHeader } from './header.js';
-import { readRecords } from './records.js';
+import { asBuffer } from '../bytes.ts';
+import { buildBatch } from './build.ts';
+import { readBatchHeader } from './header.ts';
+import { readRecords } from './records.ts';
 
 /** By their type in the record's key. */
 const OUTCOMES = ['abort', 'commit'] as const;

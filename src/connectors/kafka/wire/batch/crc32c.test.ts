@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { randomFrom } from '../../../../../test/support/harness/random.js';
-import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold } from '../../../../base/crc/crc-fold.js';
-import { crc32cWith } from './crc32c.js';
+import { randomFrom } from '../../../../../test/support/harness/random.ts';
+import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold } from '../../../../base/crc/crc-fold.ts';
+import { crc32cWith } from './crc32c.ts';
 
 /** The definition, one bit at a time. */
 function reference(bytes: Uint8Array): number {

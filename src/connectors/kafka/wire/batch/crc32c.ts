@@ -1,4 +1,4 @@
-import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold, type Fold } from '../../../../base/crc/crc-fold.js';
+import { FOLDED_BYTES_MAX, FOLDED_BYTES_MIN, loadFold, type Fold } from '../../../../base/crc/crc-fold.ts';
 
 const POLYNOMIAL = 0x82f63b78;
 

@@ -1,7 +1,7 @@
 // The header of a record batch in format 2: https://kafka.apache.org/documentation/#recordbatch
-import { asBuffer, readInt64, writeInt64 } from '../bytes.js';
-import { ErrorCode, KafkaError } from '../errors.js';
-import { crc32c } from './crc32c.js';
+import { asBuffer, readInt64, writeInt64 } from '../bytes.ts';
+import { ErrorCode, KafkaError } from '../errors.ts';
+import { crc32c } from './crc32c.ts';
 
 export const BATCH_HEADER_BYTES = 61;
 export const MAGIC = 2;

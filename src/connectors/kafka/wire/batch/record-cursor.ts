@@ -1,4 +1,4 @@
-import { invalidRecord } from './header.js';
+import { invalidRecord } from './header.ts';
 
 /** An empty header takes two bytes on the wire and about a hundred on the heap. */
 export const RECORD_HEADERS_MAX = 10_000;

@@ -1,7 +1,7 @@
-import { asBuffer } from '../bytes.js';
-import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.js';
-import { BATCH_HEADER_BYTES, readBatchHeader, type BatchHeader } from './header.js';
-import { RecordCursor, type RecordHeader } from './record-cursor.js';
+import { asBuffer } from '../bytes.ts';
+import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.ts';
+import { BATCH_HEADER_BYTES, readBatchHeader, type BatchHeader } from './header.ts';
+import { RecordCursor, type RecordHeader } from './record-cursor.ts';
 
 export interface KafkaRecord {
   readonly offset: number;

@@ -1,7 +1,7 @@
-import { Slice, runAtOnce, type Steps } from '../../../../base/slices.js';
-import { asBuffer } from '../bytes.js';
-import { ErrorCode, KafkaError } from '../errors.js';
-import { DECOMPRESSED_BYTES_MAX, decompress, decompressLarge } from './compression/decompress.js';
+import { Slice, runAtOnce, type Steps } from '../../../../base/slices.ts';
+import { asBuffer } from '../bytes.ts';
+import { ErrorCode, KafkaError } from '../errors.ts';
+import { DECOMPRESSED_BYTES_MAX, decompress, decompressLarge } from './compression/decompress.ts';
 import {
   BATCH_HEADER_BYTES,
   hasValidCrc,
@@ -10,8 +10,8 @@ import {
   NO_TIMESTAMP,
   readBatchHeader,
   type BatchHeader,
-} from './header.js';
-import { RecordCursor } from './record-cursor.js';
+} from './header.ts';
+import { RecordCursor } from './record-cursor.ts';
 
 const BYTES_PER_STEP = 2 * 2 ** 20;
 /** Large batches are checked one at a time, so that only one of them is in memory decompressed. */

@@ -1,7 +1,7 @@
-import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.js';
-import { Inbox } from './inbox.js';
-import type { Bidi } from './methods.js';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.ts';
+import { Inbox } from './inbox.ts';
+import type { Bidi } from './methods.ts';
 
 /** A bidirectional call whose requests are held back until it is known which node serves it. */
 export class HeldCall implements Bidi {

@@ -1,7 +1,7 @@
-import { BrokerError } from '../../../../core/errors.js';
-import type { ServiceHandlers } from '../../../../transport/grpc/service-calls.js';
-import type { AnyCall, RoutedMethod, RoutedService, RoutingOptions } from './methods.js';
-import type { Router } from './router.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import type { ServiceHandlers } from '../../../../transport/grpc/service-calls.ts';
+import type { AnyCall, RoutedMethod, RoutedService, RoutingOptions } from './methods.ts';
+import type { Router } from './router.ts';
 
 /**
  * Wraps a connector's gRPC handlers so that each call runs on the leader of its routing target, whether it arrived over gRPC or REST.
@@ -44,7 +44,7 @@ export class RoutedCalls {
   /** Starts serving calls from other nodes. Call it in `ProtocolServer.join`. */
   async start(): Promise<void> {
     const { placement } = this.#options.context;
-    const { Router } = await import('./router.js');
+    const { Router } = await import('./router.ts');
     if (!this.#isStopped) this.#router ??= new Router(this.#options, placement, this.#methods);
   }
 

@@ -1,14 +1,14 @@
-import { BrokerError, OUTCOME_UNKNOWN } from '../../../../core/errors.js';
+import { BrokerError, OUTCOME_UNKNOWN } from '../../../../core/errors.ts';
 import {
   ON_CONTROLLER,
   type NodeStream,
   type Placement,
   type RoutingTarget,
-} from '../../../../core/ports/placement.js';
-import { GrpcError, type GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import type { ForwardedHandlers } from '../forwarder.js';
-import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.js';
-import { RecordStream } from './record-stream.js';
+} from '../../../../core/ports/placement.ts';
+import { GrpcError, type GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import type { ForwardedHandlers } from '../forwarder.ts';
+import type { Bidi, RoutedMethod, RoutingOptions, Subscription } from './methods.ts';
+import { RecordStream } from './record-stream.ts';
 import {
   decodeHead,
   encodeStatus,
@@ -18,10 +18,10 @@ import {
   RecordReader,
   type CallRecord,
   type Head,
-} from './records.js';
-import { ServedStream, ServedUnary, type ServedParts } from './served-calls.js';
-import type { LeaseHolder } from '../../../../core/reclaim-types.js';
-import { noteForwarded } from '../../../../core/ports/forwarding-nodes.js';
+} from './records.ts';
+import { ServedStream, ServedUnary, type ServedParts } from './served-calls.ts';
+import type { LeaseHolder } from '../../../../core/reclaim-types.ts';
+import { noteForwarded } from '../../../../core/ports/forwarding-nodes.ts';
 
 const CALLER_GONE = 'The node that forwarded the call has disconnected';
 const STOPPING = 'The server is shutting down';

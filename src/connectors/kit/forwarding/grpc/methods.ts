@@ -1,14 +1,14 @@
-import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import type { ConnectorContext } from '../../connector.js';
+import type { RoutingTarget } from '../../../../core/ports/placement.ts';
+import type { ConnectorContext } from '../../connector.ts';
 import type {
   AnyHandler,
   BidiCall,
   ServerStreamCall,
   ServiceHandlers,
   UnaryCall,
-} from '../../../../transport/grpc/service-calls.js';
-import type { MethodDefinition, ServiceDefinition } from '../../../../transport/grpc/service-definition.js';
-import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
+} from '../../../../transport/grpc/service-calls.ts';
+import type { MethodDefinition, ServiceDefinition } from '../../../../transport/grpc/service-definition.ts';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
 
 export type Unary = UnaryCall<unknown, unknown>;
 export type Subscription = ServerStreamCall<unknown, unknown>;

@@ -1,6 +1,6 @@
-import type { NodeStream } from '../../../../core/ports/placement.js';
-import { ROUTED_LIMITS } from './methods.js';
-import { Kind, NO_BYTES, RecordReader, recordHead, type CallRecord } from './records.js';
+import type { NodeStream } from '../../../../core/ports/placement.ts';
+import { ROUTED_LIMITS } from './methods.ts';
+import { Kind, NO_BYTES, RecordReader, recordHead, type CallRecord } from './records.ts';
 
 /**
  * Sends and receives records on a stream between nodes. Both sides read continuously, so that they see the end of a call even while it

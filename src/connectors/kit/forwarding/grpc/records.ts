@@ -1,8 +1,8 @@
-import type { RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.js';
-import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
-import type { ConsumerConnection } from '../../../../core/ports/observer.js';
-import type { BrokerErrorOptions } from '../../../../core/errors.js';
+import type { RoutingTarget } from '../../../../core/ports/placement.ts';
+import type { GrpcStatus, StatusCode } from '../../../../transport/grpc/status-codes.ts';
+import type { CallMetadata } from '../../../../transport/grpc/handlers.ts';
+import type { ConsumerConnection } from '../../../../core/ports/observer.ts';
+import type { BrokerErrorOptions } from '../../../../core/errors.ts';
 
 /* The encoding of forwarded gRPC calls: records of a kind, a length and a payload. Nodes of different releases exchange these bytes. */
 

@@ -1,18 +1,18 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { silentLog } from '../../../../base/log.js';
-import { channelName } from '../../../../core/channel-name.js';
-import { BrokerError } from '../../../../core/errors.js';
-import { FakePlacements } from '../../../../../test/support/cluster/fake-placement.js';
-import type { ServiceHandlers } from '../../../../transport/grpc/service-calls.js';
-import type { ServiceDefinition } from '../../../../transport/grpc/service-definition.js';
-import { GrpcError, status, type GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
-import { NO_IDENTITY, type Identity } from '../../access/identity.js';
-import { RoutedCalls } from './index.js';
-import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.js';
-import { encodeHead, joinRecords, Kind } from './records.js';
-import { LOCAL_PLACEMENT } from '../../../../core/ports/placement.js';
+import { silentLog } from '../../../../base/log.ts';
+import { channelName } from '../../../../core/channel-name.ts';
+import { BrokerError } from '../../../../core/errors.ts';
+import { FakePlacements } from '../../../../../test/support/cluster/fake-placement.ts';
+import type { ServiceHandlers } from '../../../../transport/grpc/service-calls.ts';
+import type { ServiceDefinition } from '../../../../transport/grpc/service-definition.ts';
+import { GrpcError, status, type GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import type { CallMetadata } from '../../../../transport/grpc/handlers.ts';
+import { NO_IDENTITY, type Identity } from '../../access/identity.ts';
+import { RoutedCalls } from './index.ts';
+import { ROUTED_LIMITS, type Bidi, type Unary } from './methods.ts';
+import { encodeHead, joinRecords, Kind } from './records.ts';
+import { LOCAL_PLACEMENT } from '../../../../core/ports/placement.ts';
 
 const text = {
   encode: (value: string) => Buffer.from(value),

@@ -1,17 +1,17 @@
-import { BrokerError } from '../../../../core/errors.js';
-import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../../core/ports/placement.js';
-import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import { clientIdOf } from '../../access/identity.js';
-import { Forwarder } from '../forwarder.js';
-import { repeatIfInterrupted } from '../repeat.js';
-import { HeldCall } from './held-call.js';
-import { LeaderServer } from './leader-server.js';
-import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.js';
-import { RecordStream } from './record-stream.js';
-import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader, type CallRecord } from './records.js';
-import { takingFrom } from '../../../../transport/net/consumer-connection.js';
-import { Window } from './window.js';
-import { WatchedCall } from './watched-call.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../../core/ports/placement.ts';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import { clientIdOf } from '../../access/identity.ts';
+import { Forwarder } from '../forwarder.ts';
+import { repeatIfInterrupted } from '../repeat.ts';
+import { HeldCall } from './held-call.ts';
+import { LeaderServer } from './leader-server.ts';
+import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.ts';
+import { RecordStream } from './record-stream.ts';
+import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader, type CallRecord } from './records.ts';
+import { takingFrom } from '../../../../transport/net/consumer-connection.ts';
+import { Window } from './window.ts';
+import { WatchedCall } from './watched-call.ts';
 
 const FORWARDED_METADATA = ['authorization', 'grpc-timeout'] as const;
 

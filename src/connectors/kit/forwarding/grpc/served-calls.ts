@@ -1,12 +1,12 @@
-import { Cancellation } from '../../../../transport/grpc/cancellation.js';
-import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.js';
-import { Listeners } from '../../../../transport/grpc/listeners.js';
-import { Inbox } from './inbox.js';
-import type { Bidi, RoutedMethod, Subscription, Unary } from './methods.js';
-import type { RecordStream } from './record-stream.js';
-import { encodeStatus, joinRecords, Kind, type CallRecord } from './records.js';
-import { Window } from './window.js';
+import { Cancellation } from '../../../../transport/grpc/cancellation.ts';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import type { CallMetadata, StreamCallEvent } from '../../../../transport/grpc/handlers.ts';
+import { Listeners } from '../../../../transport/grpc/listeners.ts';
+import { Inbox } from './inbox.ts';
+import type { Bidi, RoutedMethod, Subscription, Unary } from './methods.ts';
+import type { RecordStream } from './record-stream.ts';
+import { encodeStatus, joinRecords, Kind, type CallRecord } from './records.ts';
+import { Window } from './window.ts';
 
 /* Forwarded calls on the leader. To a handler they look like the calls of a local client. */
 

@@ -1,7 +1,7 @@
-import { deferred, type Deferred } from '../../../../base/deferred.js';
-import type { CallMetadata } from '../../../../transport/grpc/handlers.js';
-import type { GrpcStatus } from '../../../../transport/grpc/status-codes.js';
-import type { Unary } from './methods.js';
+import { deferred, type Deferred } from '../../../../base/deferred.ts';
+import type { CallMetadata } from '../../../../transport/grpc/handlers.ts';
+import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
+import type { Unary } from './methods.ts';
 
 /** A unary call that tells when it has ended. */
 export class WatchedCall implements Unary {

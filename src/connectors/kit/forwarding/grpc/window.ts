@@ -1,4 +1,4 @@
-import { ROUTED_LIMITS } from './methods.js';
+import { ROUTED_LIMITS } from './methods.ts';
 
 interface Sent {
   readonly weight: number;

@@ -1,5 +1,5 @@
-import { checkNesting } from '../../../../input/files/expansion.js';
-import { notKnown } from '../../../kit/not-known.js';
+import { checkNesting } from '../../../../input/files/expansion.ts';
+import { notKnown } from '../../../kit/not-known.ts';
 
 /** A property or an index is a call of `INDEX` with the collection and the key. Names are in lower case. */
 export type Expression = string | number | { readonly name: string; readonly items: readonly Expression[] };

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { ExpansionBudget } from '../../../../input/files/expansion.js';
-import { tryJson } from '../../../../input/files/json.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { NotKnown, notKnown } from '../../../kit/not-known.js';
-import { INDEX } from './expression.js';
+import type { ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { tryJson } from '../../../../input/files/json.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { NotKnown, notKnown } from '../../../kit/not-known.ts';
+import { INDEX } from './expression.ts';
 import {
   allKnown,
   field,
@@ -15,7 +15,7 @@ import {
   numberOf,
   tableOf,
   convertToString,
-} from './values.js';
+} from './values.ts';
 
 /** ARM's own limit. */
 const RANGE_ITEMS_MAX = 10_000;

@@ -1,9 +1,9 @@
-import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
-import { INDEX, parseExpression, type Expression } from './expression.js';
-import { FUNCTIONS } from './functions.js';
-import { EitherObject, field, flagOf, listOf, numberOf, convertToString } from './values.js';
+import { checkNesting, type ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.ts';
+import { INDEX, parseExpression, type Expression } from './expression.ts';
+import { FUNCTIONS } from './functions.ts';
+import { EitherObject, field, flagOf, listOf, numberOf, convertToString } from './values.ts';
 
 /** ARM's own limit. */
 const COPIES_MAX = 800;

@@ -1,14 +1,14 @@
-import { ExpansionBudget } from '../../../../input/files/expansion.js';
-import { tryJson } from '../../../../input/files/json.js';
-import { ContentError } from '../../../../input/files/problem.js';
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { missingParametersNote, otherResourcesNote } from '../../../kit/import-notes.js';
-import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.js';
-import type { EntityKind } from '../../entities/entity.js';
-import type { Plan } from '../plan.js';
-import { refuseMisplacedRule, declaredRule } from '../rules.js';
-import { Scope, type Bindings } from './scope.js';
-import { allKnown, field, flagOf, gapFor, known, tableOf, convertToString, withoutGaps } from './values.js';
+import { ExpansionBudget } from '../../../../input/files/expansion.ts';
+import { tryJson } from '../../../../input/files/json.ts';
+import { ContentError } from '../../../../input/files/problem.ts';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { missingParametersNote, otherResourcesNote } from '../../../kit/import-notes.ts';
+import { NotKnown, notKnown, orUnknown } from '../../../kit/not-known.ts';
+import type { EntityKind } from '../../entities/entity.ts';
+import type { Plan } from '../plan.ts';
+import { refuseMisplacedRule, declaredRule } from '../rules.ts';
+import { Scope, type Bindings } from './scope.ts';
+import { allKnown, field, flagOf, gapFor, known, tableOf, convertToString, withoutGaps } from './values.ts';
 
 const NAMESPACES = 'microsoft.servicebus/namespaces';
 const DEPLOYMENTS = 'microsoft.resources/deployments';

@@ -1,5 +1,5 @@
-import { isTable, type Table } from '../../../../input/schemas/read.js';
-import { NotKnown, notKnown } from '../../../kit/not-known.js';
+import { isTable, type Table } from '../../../../input/schemas/read.ts';
+import { NotKnown, notKnown } from '../../../kit/not-known.ts';
 
 /** Each unknown part of a text is replaced by its reason between these characters, which are reserved for private use. */
 const [OPEN, CLOSE] = ['\ue000', '\ue001'];

@@ -1,6 +1,6 @@
-import { withRule } from '../../entities/rule-lists.js';
-import type { ManagementOperation } from '../request.js';
-import { readRule, subscriptionAt } from '../rule-descriptions.js';
+import { withRule } from '../../entities/rule-lists.ts';
+import type { ManagementOperation } from '../request.ts';
+import { readRule, subscriptionAt } from '../rule-descriptions.ts';
 
 export const addRule: ManagementOperation = {
   async run({ peer, endpoint }, request) {

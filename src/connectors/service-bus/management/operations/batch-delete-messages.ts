@@ -1,10 +1,10 @@
-import type { MessageRef } from '../../../../core/browse-types.js';
-import { as, of } from '../../../../transport/amqp10/types/value.js';
-import { repeatIfInterrupted } from '../../../kit/forwarding/repeat.js';
-import { ServiceBusError } from '../../errors.js';
-import { checkBatchDeletionStrictly } from '../../strict/receiver-rules.js';
-import { browse } from '../browse.js';
-import { heldSession, sessionIdIn, type ManagementOperation } from '../request.js';
+import type { MessageRef } from '../../../../core/browse-types.ts';
+import { as, of } from '../../../../transport/amqp10/types/value.ts';
+import { repeatIfInterrupted } from '../../../kit/forwarding/repeat.ts';
+import { ServiceBusError } from '../../errors.ts';
+import { checkBatchDeletionStrictly } from '../../strict/receiver-rules.ts';
+import { browse } from '../browse.ts';
+import { heldSession, sessionIdIn, type ManagementOperation } from '../request.ts';
 
 const MESSAGES_MAX = 4_000;
 const MESSAGES_PER_TAKE = 500;

@@ -1,6 +1,6 @@
-import { isKind } from '../../session/refusals.js';
-import { scheduledMessageNotFound } from '../../transactions/transaction.js';
-import type { ManagementOperation } from '../request.js';
+import { isKind } from '../../session/refusals.ts';
+import { scheduledMessageNotFound } from '../../transactions/transaction.ts';
+import type { ManagementOperation } from '../request.ts';
 
 export const cancelScheduledMessage: ManagementOperation = {
   transactional: true,

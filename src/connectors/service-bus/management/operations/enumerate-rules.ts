@@ -1,7 +1,7 @@
-import { of } from '../../../../transport/amqp10/types/value.js';
-import { sortedRules } from '../../entities/rule-lists.js';
-import type { ManagementOperation } from '../request.js';
-import { subscriptionAt, writeRule } from '../rule-descriptions.js';
+import { of } from '../../../../transport/amqp10/types/value.ts';
+import { sortedRules } from '../../entities/rule-lists.ts';
+import type { ManagementOperation } from '../request.ts';
+import { subscriptionAt, writeRule } from '../rule-descriptions.ts';
 
 export const enumerateRules: ManagementOperation = {
   // An empty page has the status 200 too, because the .NET SDK takes any other for an error.

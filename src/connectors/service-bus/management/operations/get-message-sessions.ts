@@ -1,7 +1,7 @@
-import { as, of } from '../../../../transport/amqp10/types/value.js';
-import { sessionIdOf } from '../../../kit/session-groups.js';
-import { notAllowed } from '../../session/refusals.js';
-import type { ManagementOperation } from '../request.js';
+import { as, of } from '../../../../transport/amqp10/types/value.ts';
+import { sessionIdOf } from '../../../kit/session-groups.ts';
+import { notAllowed } from '../../session/refusals.ts';
+import type { ManagementOperation } from '../request.ts';
 
 const SESSIONS_MAX = 1_000;
 /** The SDKs ask for all sessions with the largest time that their language has, which lies on or after this day. */

@@ -1,7 +1,7 @@
-import { bufferOf } from '../../../../base/bytes.js';
-import { of, optional } from '../../../../transport/amqp10/types/value.js';
-import { underLock } from '../../links/settlement.js';
-import { heldSession, type ManagementOperation } from '../request.js';
+import { bufferOf } from '../../../../base/bytes.ts';
+import { of, optional } from '../../../../transport/amqp10/types/value.ts';
+import { underLock } from '../../links/settlement.ts';
+import { heldSession, type ManagementOperation } from '../request.ts';
 
 export const getSessionState: ManagementOperation = {
   async run(context, request) {

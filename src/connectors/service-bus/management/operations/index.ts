@@ -1,19 +1,19 @@
-import type { ManagementOperation } from '../request.js';
-import { addRule } from './add-rule.js';
-import { batchDeleteMessages } from './batch-delete-messages.js';
-import { cancelScheduledMessage } from './cancel-scheduled-message.js';
-import { enumerateRules } from './enumerate-rules.js';
-import { getMessageSessions } from './get-message-sessions.js';
-import { getSessionState } from './get-session-state.js';
-import { peekMessage } from './peek-message.js';
-import { receiveBySequenceNumber } from './receive-by-sequence-number.js';
-import { removeRule } from './remove-rule.js';
-import { renewLock } from './renew-lock.js';
-import { renewSessionLock } from './renew-session-lock.js';
-import { scheduleMessage } from './schedule-message.js';
-import { setSessionState } from './set-session-state.js';
-import { updateDisposition } from './update-disposition.js';
-import type { NODE_RIGHTS } from '../../access/rights.js';
+import type { ManagementOperation } from '../request.ts';
+import { addRule } from './add-rule.ts';
+import { batchDeleteMessages } from './batch-delete-messages.ts';
+import { cancelScheduledMessage } from './cancel-scheduled-message.ts';
+import { enumerateRules } from './enumerate-rules.ts';
+import { getMessageSessions } from './get-message-sessions.ts';
+import { getSessionState } from './get-session-state.ts';
+import { peekMessage } from './peek-message.ts';
+import { receiveBySequenceNumber } from './receive-by-sequence-number.ts';
+import { removeRule } from './remove-rule.ts';
+import { renewLock } from './renew-lock.ts';
+import { renewSessionLock } from './renew-session-lock.ts';
+import { scheduleMessage } from './schedule-message.ts';
+import { setSessionState } from './set-session-state.ts';
+import { updateDisposition } from './update-disposition.ts';
+import type { NODE_RIGHTS } from '../../access/rights.ts';
 
 /** By name, without the prefix `com.microsoft:`. */
 export const OPERATIONS: ReadonlyMap<string, ManagementOperation> = new Map<

@@ -1,9 +1,9 @@
-import { as, of } from '../../../../transport/amqp10/types/value.js';
-import { requireEnabled } from '../../entities/entity.js';
-import { present } from '../../links/present.js';
-import { mayPeekMore } from '../../strict/receiver-rules.js';
-import { browse } from '../browse.js';
-import { asSequence, sessionIdIn, type ManagementOperation } from '../request.js';
+import { as, of } from '../../../../transport/amqp10/types/value.ts';
+import { requireEnabled } from '../../entities/entity.ts';
+import { present } from '../../links/present.ts';
+import { mayPeekMore } from '../../strict/receiver-rules.ts';
+import { browse } from '../browse.ts';
+import { asSequence, sessionIdIn, type ManagementOperation } from '../request.ts';
 
 const MESSAGES_MAX = 1_000;
 /** No message is added to a reply of this size. */

@@ -1,11 +1,11 @@
-import { requeue } from '../../../../core/lease-ends.js';
-import { as, of } from '../../../../transport/amqp10/types/value.js';
-import { ServiceBusError } from '../../errors.js';
-import { LockTokens } from '../../links/lock-tokens.js';
-import { lockedUntilOf, present } from '../../links/present.js';
-import { underLock } from '../../links/settlement.js';
-import { isKind } from '../../session/refusals.js';
-import { heldSession, type ManagementOperation } from '../request.js';
+import { requeue } from '../../../../core/lease-ends.ts';
+import { as, of } from '../../../../transport/amqp10/types/value.ts';
+import { ServiceBusError } from '../../errors.ts';
+import { LockTokens } from '../../links/lock-tokens.ts';
+import { lockedUntilOf, present } from '../../links/present.ts';
+import { underLock } from '../../links/settlement.ts';
+import { isKind } from '../../session/refusals.ts';
+import { heldSession, type ManagementOperation } from '../request.ts';
 
 function messageNotFound(caught: unknown): never {
   if (!isKind(caught, 'not-found')) throw caught;

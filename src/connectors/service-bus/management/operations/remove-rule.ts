@@ -1,7 +1,7 @@
-import { as } from '../../../../transport/amqp10/types/value.js';
-import { withoutRule } from '../../entities/rule-lists.js';
-import type { ManagementOperation } from '../request.js';
-import { subscriptionAt } from '../rule-descriptions.js';
+import { as } from '../../../../transport/amqp10/types/value.ts';
+import { withoutRule } from '../../entities/rule-lists.ts';
+import type { ManagementOperation } from '../request.ts';
+import { subscriptionAt } from '../rule-descriptions.ts';
 
 export const removeRule: ManagementOperation = {
   async run({ peer, endpoint }, request) {

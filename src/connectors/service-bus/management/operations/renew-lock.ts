@@ -1,8 +1,8 @@
-import { afterJump, inClientTime } from '../../../../base/clock.js';
-import { of } from '../../../../transport/amqp10/types/value.js';
-import { lockLost } from '../../links/settlement.js';
-import { notAllowed } from '../../session/refusals.js';
-import { leasesIn, type ManagementOperation } from '../request.js';
+import { afterJump, inClientTime } from '../../../../base/clock.ts';
+import { of } from '../../../../transport/amqp10/types/value.ts';
+import { lockLost } from '../../links/settlement.ts';
+import { notAllowed } from '../../session/refusals.ts';
+import { leasesIn, type ManagementOperation } from '../request.ts';
 
 export const renewLock: ManagementOperation = {
   async run(context, request) {

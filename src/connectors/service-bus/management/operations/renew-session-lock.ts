@@ -1,5 +1,5 @@
-import { of } from '../../../../transport/amqp10/types/value.js';
-import { heldSession, type ManagementOperation } from '../request.js';
+import { of } from '../../../../transport/amqp10/types/value.ts';
+import { heldSession, type ManagementOperation } from '../request.ts';
 
 export const renewSessionLock: ManagementOperation = {
   async run(context, request) {

@@ -1,10 +1,10 @@
-import { as, of } from '../../../../transport/amqp10/types/value.js';
-import { reportRefused } from '../../links/sender.js';
-import { ServiceBusMessage } from '../../messages/message.js';
-import { checkMessageStrictly } from '../../strict/message-rules.js';
-import type { Sent } from '../../publishing/publisher.js';
-import { Arguments, type ManagementContext, type ManagementOperation } from '../request.js';
-import { sentOf, type Pause } from '../../../kit/quotas/quota.js';
+import { as, of } from '../../../../transport/amqp10/types/value.ts';
+import { reportRefused } from '../../links/sender.ts';
+import { ServiceBusMessage } from '../../messages/message.ts';
+import { checkMessageStrictly } from '../../strict/message-rules.ts';
+import type { Sent } from '../../publishing/publisher.ts';
+import { Arguments, type ManagementContext, type ManagementOperation } from '../request.ts';
+import { sentOf, type Pause } from '../../../kit/quotas/quota.ts';
 
 function messagesIn(
   { peer, endpoint }: ManagementContext,

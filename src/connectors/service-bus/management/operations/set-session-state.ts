@@ -1,7 +1,7 @@
-import { as, type Value } from '../../../../transport/amqp10/types/value.js';
-import { ServiceBusError } from '../../errors.js';
-import { underLock } from '../../links/settlement.js';
-import { heldSession, type ManagementOperation } from '../request.js';
+import { as, type Value } from '../../../../transport/amqp10/types/value.ts';
+import { ServiceBusError } from '../../errors.ts';
+import { underLock } from '../../links/settlement.ts';
+import { heldSession, type ManagementOperation } from '../request.ts';
 
 /** A copy, so that the state does not keep the request's bytes. */
 function asBytes(value: Value): Buffer | undefined {

@@ -1,4 +1,4 @@
-import { as, NO_FIELDS, of } from '../../../../transport/amqp10/types/value.js';
+import { as, NO_FIELDS, of } from '../../../../transport/amqp10/types/value.ts';
 import {
   commitSettlements,
   countSettled,
@@ -7,10 +7,10 @@ import {
   prepareSettlement,
   underLock,
   type Disposition,
-} from '../../links/settlement.js';
-import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../../messages/dead-letters.js';
-import { leasesIn, type Arguments, type ManagementOperation } from '../request.js';
-import { badArgument } from '../../errors.js';
+} from '../../links/settlement.ts';
+import { DEAD_LETTER_DESCRIPTION, DEAD_LETTER_REASON } from '../../messages/dead-letters.ts';
+import { leasesIn, type Arguments, type ManagementOperation } from '../request.ts';
+import { badArgument } from '../../errors.ts';
 
 /** `defered` is Azure's spelling. */
 const OUTCOMES = new Map<string, Disposition['outcome']>([

@@ -1,6 +1,6 @@
 /** `SET` keeps the type of a property that exists, and converts the new value as .NET's `Convert.ChangeType` does. */
-import { parseTime, parseTimeSpan } from '../ticks.js';
-import type { IntegerType, Present } from './values.js';
+import { parseTime, parseTimeSpan } from '../ticks.ts';
+import type { IntegerType, Present } from './values.ts';
 import {
   EvaluationError,
   fits,
@@ -11,7 +11,7 @@ import {
   parseGuid,
   toText,
   typeName,
-} from './values.js';
+} from './values.ts';
 
 const RUNTIME_NAMES: Readonly<Record<string, string>> = {
   sbyte: 'SByte',

@@ -1,12 +1,12 @@
 /** Evaluates syntax trees from left to right, in three-valued logic: `undefined` is unknown. */
-import type { IdSource } from '../../../../base/ids.js';
-import { isLike } from '../../../../base/like.js';
-import type { StepBudget } from '../../../../base/step-budget.js';
-import { SYSTEM_PROPERTIES, type SystemFields } from '../system-properties.js';
-import { compileLike } from './like.js';
-import { applySign, calculate, compare } from './operators.js';
-import type { Predicate, Scalar } from './syntax.js';
-import { EvaluationError, toText, typeName, type Value } from './values.js';
+import type { IdSource } from '../../../../base/ids.ts';
+import { isLike } from '../../../../base/like.ts';
+import type { StepBudget } from '../../../../base/step-budget.ts';
+import { SYSTEM_PROPERTIES, type SystemFields } from '../system-properties.ts';
+import { compileLike } from './like.ts';
+import { applySign, calculate, compare } from './operators.ts';
+import type { Predicate, Scalar } from './syntax.ts';
+import { EvaluationError, toText, typeName, type Value } from './values.ts';
 
 /** A message property may have 32 KiB, so a longer string is of no use. */
 export const STRING_CHARS_MAX = 32_768;

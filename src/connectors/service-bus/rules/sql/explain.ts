@@ -1,7 +1,7 @@
 /** Says in plain words why a filter did not accept a message. */
-import { truthOf, valueOf, type Scope } from './evaluate.js';
-import type { Predicate, Property, Scalar } from './syntax.js';
-import { toText, type Value } from './values.js';
+import { truthOf, valueOf, type Scope } from './evaluate.ts';
+import type { Predicate, Property, Scalar } from './syntax.ts';
+import { toText, type Value } from './values.ts';
 
 const SHOWN_CHARS_MAX = 80;
 const SHOWN_CONDITIONS_MAX = 5;

@@ -1,4 +1,4 @@
-import { parseLike, type LikeDialect, type LikePattern } from '../../../../base/like.js';
+import { parseLike, type LikeDialect, type LikePattern } from '../../../../base/like.ts';
 
 const AZURE: LikeDialect = {
   usesCodePoints: false,

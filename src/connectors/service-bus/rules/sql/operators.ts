@@ -1,6 +1,6 @@
 /** Comparison and arithmetic with the implicit conversions of C#. */
-import { TIME_MAX, TIME_MIN } from '../ticks.js';
-import type { Integer, IntegerType, Present, Real, Temporal, Value } from './values.js';
+import { TIME_MAX, TIME_MIN } from '../ticks.ts';
+import type { Integer, IntegerType, Present, Real, Temporal, Value } from './values.ts';
 import {
   EvaluationError,
   fits,
@@ -11,7 +11,7 @@ import {
   parseGuid,
   toText,
   typeName,
-} from './values.js';
+} from './values.ts';
 
 export type Comparison = '==' | '!=' | '<' | '<=' | '>' | '>=';
 export type Arithmetic = '+' | '-' | '*' | '/' | '%';

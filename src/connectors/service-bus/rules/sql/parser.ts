@@ -1,11 +1,11 @@
 /** A recursive-descent parser for SQL filters and actions. It refuses what Azure refuses when a rule is created. */
-import { BrokerError } from '../../../../core/errors.js';
-import { SYSTEM_PROPERTIES } from '../system-properties.js';
-import { compileLike } from './like.js';
-import type { Arithmetic, Comparison } from './operators.js';
-import type { Predicate, Property, Scalar, Statement, Test } from './syntax.js';
-import { readToken, syntaxError, type Token } from './tokens.js';
-import { fits, type Value } from './values.js';
+import { BrokerError } from '../../../../core/errors.ts';
+import { SYSTEM_PROPERTIES } from '../system-properties.ts';
+import { compileLike } from './like.ts';
+import type { Arithmetic, Comparison } from './operators.ts';
+import type { Predicate, Property, Scalar, Statement, Test } from './syntax.ts';
+import { readToken, syntaxError, type Token } from './tokens.ts';
+import { fits, type Value } from './values.ts';
 
 /** How deep parentheses, function calls, signs and `NOT` may be nested. */
 export const NESTING_MAX = 128;

@@ -1,7 +1,7 @@
 /** The syntax trees of filters and actions. */
-import type { LikePattern } from '../../../../base/like.js';
-import type { Arithmetic, Comparison } from './operators.js';
-import type { Value } from './values.js';
+import type { LikePattern } from '../../../../base/like.ts';
+import type { Arithmetic, Comparison } from './operators.ts';
+import type { Value } from './values.ts';
 
 export interface Property {
   readonly kind: 'property';

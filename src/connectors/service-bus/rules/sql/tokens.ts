@@ -1,4 +1,4 @@
-import { BrokerError } from '../../../../core/errors.js';
+import { BrokerError } from '../../../../core/errors.ts';
 
 export interface Token {
   /** A keyword in upper case, an operator, or one of the names in Azure's errors: `IDENTIFIER`, `STRING`, `EOF`… */

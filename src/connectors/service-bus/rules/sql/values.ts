@@ -1,5 +1,5 @@
 /** The values of the SQL language. Azure evaluates rules with C#'s operators, so these are .NET's types. */
-import { formatTime, formatTimeSpan } from '../ticks.js';
+import { formatTime, formatTimeSpan } from '../ticks.ts';
 
 export const INTEGER_RANGES = {
   sbyte: [-128n, 127n],

@@ -1,19 +1,19 @@
 import { expect, onTestFinished } from 'vitest';
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../../support/uniform-clients/amqp10.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { kafka } from '../../../../support/uniform-clients/kafka.js';
-import { MqttConnection } from '../../../../support/uniform-clients/mqtt-connection.js';
-import { mqtt, mqttWs } from '../../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { stomp } from '../../../../support/uniform-clients/stomp.js';
-import { WireClient } from '../../../../support/protocol-helpers/amqp10-wire.js';
-import { RawStomp } from '../../../../support/protocol-helpers/raw-stomp.js';
-import { bodies, type Scene } from '../scene.js';
-import { saying, type Cause, type Incident, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../../support/uniform-clients/amqp10.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { kafka } from '../../../../support/uniform-clients/kafka.ts';
+import { MqttConnection } from '../../../../support/uniform-clients/mqtt-connection.ts';
+import { mqtt, mqttWs } from '../../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../../../support/uniform-clients/stomp.ts';
+import { WireClient } from '../../../../support/protocol-helpers/amqp10-wire.ts';
+import { RawStomp } from '../../../../support/protocol-helpers/raw-stomp.ts';
+import { bodies, type Scene } from '../scene.ts';
+import { saying, type Cause, type Incident, type Row } from './incident.ts';
 
 /** The client is repaired by not coming back. */
 function repeating(scene: Scene, sentence: RegExp, meanwhile: () => Promise<unknown>): Incident {

@@ -1,14 +1,14 @@
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import { amqp10 } from '../../../../support/uniform-clients/amqp10.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { mqtt } from '../../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { stomp } from '../../../../support/uniform-clients/stomp.js';
-import { bodies, take } from '../scene.js';
-import { saying, LONG_LEASE, open, finish, failingOn, type Cause, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import { amqp10 } from '../../../../support/uniform-clients/amqp10.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { mqtt } from '../../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { stomp } from '../../../../support/uniform-clients/stomp.ts';
+import { bodies, take } from '../scene.ts';
+import { saying, LONG_LEASE, open, finish, failingOn, type Cause, type Row } from './incident.ts';
 
 function hanging(protocol: Protocol): Cause {
   return async (scene) => {

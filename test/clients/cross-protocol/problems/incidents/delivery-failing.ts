@@ -1,14 +1,14 @@
 import { expect } from 'vitest';
-import type { ConfigOverrides } from '../../../../../src/app/index.js';
-import { arnOf } from '../../../../support/uniform-clients/aws.js';
-import { eventBridge } from '../../../../support/uniform-clients/eventbridge.js';
-import { pubSub, subscriptionOf } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sns } from '../../../../support/uniform-clients/sns.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { bodies, type Scene } from '../scene.js';
-import { ORIGIN, PATIENTLY, Target } from '../targets.js';
-import { saying, type Cause, type Incident, type Row } from './incident.js';
+import type { ConfigOverrides } from '../../../../../src/app/index.ts';
+import { arnOf } from '../../../../support/uniform-clients/aws.ts';
+import { eventBridge } from '../../../../support/uniform-clients/eventbridge.ts';
+import { pubSub, subscriptionOf } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sns } from '../../../../support/uniform-clients/sns.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { bodies, type Scene } from '../scene.ts';
+import { ORIGIN, PATIENTLY, Target } from '../targets.ts';
+import { saying, type Cause, type Incident, type Row } from './incident.ts';
 
 const INVOKE = '2015-03-31/functions';
 const FUNCTIONS = {

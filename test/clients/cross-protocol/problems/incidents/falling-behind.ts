@@ -1,13 +1,13 @@
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { kafka } from '../../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { bodies } from '../scene.js';
-import { saying, LONG_LEASE, open, finish, type Cause, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { kafka } from '../../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { bodies } from '../scene.ts';
+import { saying, LONG_LEASE, open, finish, type Cause, type Row } from './incident.ts';
 
 function slow(protocol: Protocol, consuming: object = { prefetch: 0 }): Cause {
   return async (scene) => {

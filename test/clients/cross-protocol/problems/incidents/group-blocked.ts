@@ -1,10 +1,10 @@
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sqsFifo } from '../../../../support/uniform-clients/sqs.js';
-import { bodies, take } from '../scene.js';
-import { saying, LONG_LEASE, open, finish, failingOn, type Cause, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sqsFifo } from '../../../../support/uniform-clients/sqs.ts';
+import { bodies, take } from '../scene.ts';
+import { saying, LONG_LEASE, open, finish, failingOn, type Cause, type Row } from './incident.ts';
 
 function failingInGroup(protocol: Protocol, options: object = {}, session?: string): Cause {
   return async (scene) => {

@@ -1,6 +1,6 @@
-import { classicMember, consumerMember, shareMember, type Start } from '../group-members.js';
-import type { Scene } from '../scene.js';
-import { saying, type Cause, type Incident, type Row } from './incident.js';
+import { classicMember, consumerMember, shareMember, type Start } from '../group-members.ts';
+import type { Scene } from '../scene.ts';
+import { saying, type Cause, type Incident, type Row } from './incident.ts';
 
 function repeating(
   scene: Scene,

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { CONNECTORS } from '../../../../../src/app/connector-list.js';
-import type { Client, Consumer, Delivery, Protocol } from '../../../../support/uniform-clients/client.js';
-import { take, type Scene } from '../scene.js';
+import type { CONNECTORS } from '../../../../../src/app/connector-list.ts';
+import type { Client, Consumer, Delivery, Protocol } from '../../../../support/uniform-clients/client.ts';
+import { take, type Scene } from '../scene.ts';
 
 export interface Incident {
   /** What the problem must say. */

@@ -1,18 +1,18 @@
 /* How a real client of each connector causes each problem, or why it cannot. */
-import type { ConfigOverrides } from '../../../../../src/app/index.js';
-import type { WatchedCode } from '../../../../../src/ops/problems/findings.js';
-import { WITH_LOGINS } from '../scene.js';
-import { CLIENT_RECONNECTING } from './client-reconnecting.js';
-import { CONSUMER_STALLED } from './consumer-stalled.js';
-import { DELIVERY_FAILING, WITH_TARGETS } from './delivery-failing.js';
-import { FALLING_BEHIND } from './falling-behind.js';
-import { GROUP_BLOCKED } from './group-blocked.js';
-import { GROUP_REBALANCING } from './group-rebalancing.js';
-import type { Row } from './incident.js';
-import { MESSAGES_DROPPED } from './messages-dropped.js';
-import { PARTITION_BLOCKED } from './partition-blocked.js';
-import { REDELIVERY_LOOP } from './redelivery-loop.js';
-import { SENDERS_REFUSED, ONLY_ADMIN_SENDS } from './senders-refused.js';
+import type { ConfigOverrides } from '../../../../../src/app/index.ts';
+import type { WatchedCode } from '../../../../../src/ops/problems/findings.ts';
+import { WITH_LOGINS } from '../scene.ts';
+import { CLIENT_RECONNECTING } from './client-reconnecting.ts';
+import { CONSUMER_STALLED } from './consumer-stalled.ts';
+import { DELIVERY_FAILING, WITH_TARGETS } from './delivery-failing.ts';
+import { FALLING_BEHIND } from './falling-behind.ts';
+import { GROUP_BLOCKED } from './group-blocked.ts';
+import { GROUP_REBALANCING } from './group-rebalancing.ts';
+import type { Row } from './incident.ts';
+import { MESSAGES_DROPPED } from './messages-dropped.ts';
+import { PARTITION_BLOCKED } from './partition-blocked.ts';
+import { REDELIVERY_LOOP } from './redelivery-loop.ts';
+import { SENDERS_REFUSED, ONLY_ADMIN_SENDS } from './senders-refused.ts';
 
 /** The settings that the incidents of a problem need. */
 export const SETTINGS: Partial<Record<WatchedCode, ConfigOverrides>> = {

@@ -1,18 +1,18 @@
 import { expect, onTestFinished } from 'vitest';
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { eventBridge } from '../../../../support/uniform-clients/eventbridge.js';
-import { kafka } from '../../../../support/uniform-clients/kafka.js';
-import { mqtt } from '../../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../../support/uniform-clients/native.js';
-import { pubSub, subscriptionOf } from '../../../../support/uniform-clients/pubsub.js';
-import { serviceBus } from '../../../../support/uniform-clients/service-bus.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { MqttConnection } from '../../../../support/uniform-clients/mqtt-connection.js';
-import { sns } from '../../../../support/uniform-clients/sns.js';
-import { metricsOf } from '../../../../support/broker/server.js';
-import { bodies, type Scene } from '../scene.js';
-import { saying, LONG_LEASE, open, finish, type Incident, type Cause, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { eventBridge } from '../../../../support/uniform-clients/eventbridge.ts';
+import { kafka } from '../../../../support/uniform-clients/kafka.ts';
+import { mqtt } from '../../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../../support/uniform-clients/native.ts';
+import { pubSub, subscriptionOf } from '../../../../support/uniform-clients/pubsub.ts';
+import { serviceBus } from '../../../../support/uniform-clients/service-bus.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { MqttConnection } from '../../../../support/uniform-clients/mqtt-connection.ts';
+import { sns } from '../../../../support/uniform-clients/sns.ts';
+import { metricsOf } from '../../../../support/broker/server.ts';
+import { bodies, type Scene } from '../scene.ts';
+import { saying, LONG_LEASE, open, finish, type Incident, type Cause, type Row } from './incident.ts';
 
 /** A drop is reported at once, so `drop` runs before the last step. The problem goes when no further one follows. */
 function dropping(scene: Scene, sentence: RegExp, drop: () => Promise<unknown>): Incident {

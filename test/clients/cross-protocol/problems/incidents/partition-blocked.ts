@@ -1,8 +1,8 @@
 import { expect } from 'vitest';
-import type { Json } from '../../../../../src/ops/api/responses/json.js';
-import { kafka } from '../../../../support/uniform-clients/kafka.js';
-import { bodies, LEASE_MS, take } from '../scene.js';
-import { saying, open, type Cause, type Row } from './incident.js';
+import type { Json } from '../../../../../src/ops/api/responses/json.ts';
+import { kafka } from '../../../../support/uniform-clients/kafka.ts';
+import { bodies, LEASE_MS, take } from '../scene.ts';
+import { saying, open, type Cause, type Row } from './incident.ts';
 
 const notCommitting: Cause = async (scene) => {
   const { sender, receiver } = await open(scene, kafka, {});

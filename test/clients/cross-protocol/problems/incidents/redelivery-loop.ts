@@ -1,12 +1,12 @@
 import { expect } from 'vitest';
-import { amqp } from '../../../../support/uniform-clients/amqp.js';
-import type { Protocol } from '../../../../support/uniform-clients/client.js';
-import { mqtt } from '../../../../support/uniform-clients/mqtt.js';
-import { native } from '../../../../support/uniform-clients/native.js';
-import { pubSub } from '../../../../support/uniform-clients/pubsub.js';
-import { sqs } from '../../../../support/uniform-clients/sqs.js';
-import { bodies } from '../scene.js';
-import { saying, LONG_LEASE, open, failingOn, type Cause, type Row } from './incident.js';
+import { amqp } from '../../../../support/uniform-clients/amqp.ts';
+import type { Protocol } from '../../../../support/uniform-clients/client.ts';
+import { mqtt } from '../../../../support/uniform-clients/mqtt.ts';
+import { native } from '../../../../support/uniform-clients/native.ts';
+import { pubSub } from '../../../../support/uniform-clients/pubsub.ts';
+import { sqs } from '../../../../support/uniform-clients/sqs.ts';
+import { bodies } from '../scene.ts';
+import { saying, LONG_LEASE, open, failingOn, type Cause, type Row } from './incident.ts';
 
 function looping(protocol: Protocol): Cause {
   return async (scene) => {

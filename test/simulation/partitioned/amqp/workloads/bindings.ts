@@ -1,8 +1,8 @@
-import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.js';
-import { table, type Connection } from '../client.js';
-import type { QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.ts';
+import { table, type Connection } from '../client.ts';
+import type { QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const BOUND: QueueModel = { name: 'bound' };
 const UNBOUND: QueueModel = { name: 'unbound' };

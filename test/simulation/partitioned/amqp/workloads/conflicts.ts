@@ -1,9 +1,9 @@
-import { pause } from '../../../../../src/cluster/held-calls.js';
-import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.js';
-import { table, type Connection } from '../client.js';
-import type { Host } from '../host.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { pause } from '../../../../../src/cluster/held-calls.ts';
+import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.ts';
+import { table, type Connection } from '../client.ts';
+import type { Host } from '../host.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 type Race = (one: Connection, other: Connection, name: string) => Promise<void>;
 

@@ -1,9 +1,9 @@
-import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.js';
-import { WALL_OFFSET_MS_MAX } from '../../../disasters.js';
-import { table, type Connection } from '../client.js';
-import type { Holding, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.ts';
+import { WALL_OFFSET_MS_MAX } from '../../../disasters.ts';
+import { table, type Connection } from '../client.ts';
+import type { Holding, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const EXCHANGE = 'later';
 const DUE: QueueModel = { name: 'due' };

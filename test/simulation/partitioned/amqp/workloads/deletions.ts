@@ -1,9 +1,9 @@
-import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.js';
-import { Closed, table, type Connection } from '../client.js';
-import { signal, type Publish } from '../clients.js';
-import type { Holding, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { CONTROLLER } from '../../../../../src/core/ports/peer-partitions.ts';
+import { Closed, table, type Connection } from '../client.ts';
+import { signal, type Publish } from '../clients.ts';
+import type { Holding, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const EXCHANGE = 'orders';
 const EXPIRING = 'expiring-orders';

@@ -1,22 +1,22 @@
-import type { Connection } from '../client.js';
-import type { Host } from '../host.js';
-import type { AmqpWorld } from '../world.js';
-import { Bindings } from './bindings.js';
-import { Conflicts } from './conflicts.js';
-import { Delays } from './delays.js';
-import { Deletions } from './deletions.js';
-import { Jobs } from './jobs.js';
-import { Management } from './management.js';
-import { Replies } from './replies.js';
-import { SharedPrefetch } from './shared-prefetch.js';
-import { Shovels } from './shovels.js';
-import { SingleConsumers } from './single-consumers.js';
-import { SoleConsumers } from './sole-consumers.js';
-import { Streams } from './streams.js';
-import { TemporaryQueues } from './temporary-queues.js';
-import { Transactions } from './transactions.js';
-import { WaitingConsumers } from './waiting-consumers.js';
-import { Workers } from './workers.js';
+import type { Connection } from '../client.ts';
+import type { Host } from '../host.ts';
+import type { AmqpWorld } from '../world.ts';
+import { Bindings } from './bindings.ts';
+import { Conflicts } from './conflicts.ts';
+import { Delays } from './delays.ts';
+import { Deletions } from './deletions.ts';
+import { Jobs } from './jobs.ts';
+import { Management } from './management.ts';
+import { Replies } from './replies.ts';
+import { SharedPrefetch } from './shared-prefetch.ts';
+import { Shovels } from './shovels.ts';
+import { SingleConsumers } from './single-consumers.ts';
+import { SoleConsumers } from './sole-consumers.ts';
+import { Streams } from './streams.ts';
+import { TemporaryQueues } from './temporary-queues.ts';
+import { Transactions } from './transactions.ts';
+import { WaitingConsumers } from './waiting-consumers.ts';
+import { Workers } from './workers.ts';
 
 /** One kind of application. The simulation calls its methods in this order. */
 export interface Workload {

@@ -1,7 +1,7 @@
-import type { Connection } from '../client.js';
-import type { Holding, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import type { Connection } from '../client.ts';
+import type { Holding, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 /** Workers compete for a quorum queue with a delivery limit. They fail jobs, come and go, and one polls with basic.get. */
 export class Jobs implements Workload {

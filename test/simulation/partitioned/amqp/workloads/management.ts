@@ -1,8 +1,8 @@
-import { Closed, type Connection } from '../client.js';
-import type { Host } from '../host.js';
-import type { QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { Closed, type Connection } from '../client.ts';
+import type { Host } from '../host.ts';
+import type { QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const TENANT = 'tenant';
 const EXCHANGE = 'counted';

@@ -1,7 +1,7 @@
-import type { Connection } from '../client.js';
-import type { Holding, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import type { Connection } from '../client.ts';
+import type { Holding, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const PREFETCH = 4;
 const QUEUES: readonly QueueModel[] = ['shared-a', 'shared-b', 'shared-c'].map((name) => ({

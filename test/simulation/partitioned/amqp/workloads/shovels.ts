@@ -1,10 +1,10 @@
-import { SHOVEL_KIND, type ShovelRecord } from '../../../../../src/connectors/amqp/model/shovels.js';
-import { resourceKey } from '../../../../../src/connectors/amqp/topology/records.js';
-import type { Connection } from '../client.js';
-import type { QueueModel } from '../ledger.js';
-import { channelOf } from '../host.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { SHOVEL_KIND, type ShovelRecord } from '../../../../../src/connectors/amqp/model/shovels.ts';
+import { resourceKey } from '../../../../../src/connectors/amqp/topology/records.ts';
+import type { Connection } from '../client.ts';
+import type { QueueModel } from '../ledger.ts';
+import { channelOf } from '../host.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const SOURCE = 'shovel-source';
 const NAME = 'mover';

@@ -1,7 +1,7 @@
-import { Closed, type Connection } from '../client.js';
-import { leftAt, type QueueModel, type Reader } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { Closed, type Connection } from '../client.ts';
+import { leftAt, type QueueModel, type Reader } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const EXCLUSIVE: QueueModel = { name: 'exclusive-use', order: 'order' };
 

@@ -1,8 +1,8 @@
-import type { Connection } from '../client.js';
-import { signal } from '../clients.js';
-import type { Holding, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import type { Connection } from '../client.ts';
+import { signal } from '../clients.ts';
+import type { Holding, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const PREFETCH = 4;
 const FILL_MS = 3_000;

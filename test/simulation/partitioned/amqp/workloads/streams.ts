@@ -1,7 +1,7 @@
-import { audit } from '../../../../support/history/named-history.js';
-import { table, type Connection } from '../client.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { audit } from '../../../../support/history/named-history.ts';
+import { table, type Connection } from '../client.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const QUEUE = 'events';
 const READ_MS = 5_000;

@@ -1,8 +1,8 @@
-import { Closed, table, type Connection } from '../client.js';
-import type { Subscription } from '../clients.js';
-import type { QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { Closed, table, type Connection } from '../client.ts';
+import type { Subscription } from '../clients.ts';
+import type { QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const EXPIRES_MS = 400;
 /** In this time without a fault, a node has recorded that it has a consumer of an auto-delete queue. */

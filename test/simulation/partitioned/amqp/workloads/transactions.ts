@@ -1,7 +1,7 @@
-import { Closed, type Channel, type Connection } from '../client.js';
-import type { Holding, Message, QueueModel } from '../ledger.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import { Closed, type Channel, type Connection } from '../client.ts';
+import type { Holding, Message, QueueModel } from '../ledger.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const INPUT: QueueModel = { name: 'tx-in' };
 const OUTPUTS: readonly QueueModel[] = [{ name: 'tx-out-a' }, { name: 'tx-out-b' }];

@@ -1,11 +1,11 @@
-import type { RightsSource } from '../../../../../src/connectors/kit/delivery/run-as-user.js';
-import { Supervisor } from '../../../../../src/connectors/kit/delivery/supervisor.js';
-import type { Worker } from '../../../../../src/connectors/kit/delivery/worker-kind.js';
-import { pause } from '../../../../../src/cluster/held-calls.js';
-import type { Connection } from '../client.js';
-import { channelOf, type Host } from '../host.js';
-import type { AmqpWorld } from '../world.js';
-import type { Workload } from './index.js';
+import type { RightsSource } from '../../../../../src/connectors/kit/delivery/run-as-user.ts';
+import { Supervisor } from '../../../../../src/connectors/kit/delivery/supervisor.ts';
+import type { Worker } from '../../../../../src/connectors/kit/delivery/worker-kind.ts';
+import { pause } from '../../../../../src/cluster/held-calls.ts';
+import type { Connection } from '../client.ts';
+import { channelOf, type Host } from '../host.ts';
+import type { AmqpWorld } from '../world.ts';
+import type { Workload } from './index.ts';
 
 const KIND = 'simulation.worker';
 const KEYS = ['a', 'b', 'c'];

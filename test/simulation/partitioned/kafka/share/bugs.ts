@@ -1,9 +1,9 @@
 import { vi } from 'vitest';
-import { ShareSessions, type ShareSession } from '../../../../../src/connectors/kafka/share/sessions.js';
-import { ServedWindow } from '../../../../../src/core/log/windows/served-window.js';
-import type { WindowRun } from '../../../../../src/core/window-types.js';
-import { patch, type Undo } from '../../bugs.js';
-import type { Rule } from './world.js';
+import { ShareSessions, type ShareSession } from '../../../../../src/connectors/kafka/share/sessions.ts';
+import { ServedWindow } from '../../../../../src/core/log/windows/served-window.ts';
+import type { WindowRun } from '../../../../../src/core/window-types.ts';
+import { patch, type Undo } from '../../bugs.ts';
+import type { Rule } from './world.ts';
 
 const freed = (run: WindowRun): WindowRun => ({
   ...run,

@@ -6,11 +6,11 @@ import {
   type ApiName,
   type Requests,
   type Responses,
-} from '../../../../../src/connectors/kafka/wire/codec.js';
-import type { Complete, Sparse } from '../../../../../src/connectors/kafka/wire/schema.js';
-import type { SimulatedTime } from '../../../../support/simulated/time.js';
-import type { ConnectorHost } from '../../connectors/connector-host.js';
-import { Line } from '../../connectors/line.js';
+} from '../../../../../src/connectors/kafka/wire/codec.ts';
+import type { Complete, Sparse } from '../../../../../src/connectors/kafka/wire/schema.ts';
+import type { SimulatedTime } from '../../../../support/simulated/time.ts';
+import type { ConnectorHost } from '../../connectors/connector-host.ts';
+import { Line } from '../../connectors/line.ts';
 
 export type Response<Name extends ApiName> = Complete<Responses[Name]>;
 

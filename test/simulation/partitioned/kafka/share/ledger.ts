@@ -1,5 +1,5 @@
-import type { Connection } from './connection.js';
-import type { ShareWorld } from './world.js';
+import type { Connection } from './connection.ts';
+import type { ShareWorld } from './world.ts';
 
 export const LOCK_MS = 1_500;
 /** A machine's clock runs up to 2 % fast, and counts whole milliseconds. */

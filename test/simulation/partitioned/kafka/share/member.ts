@@ -1,8 +1,8 @@
-import { ErrorCode, errorName } from '../../../../../src/connectors/kafka/wire/errors.js';
-import type { Connection, Response } from './connection.js';
-import { LOCK_MS, type Delivery, type Outcome } from './ledger.js';
-import { GROUP, PARTITIONS, PATIENT_MS } from './topics.js';
-import type { ShareWorld } from './world.js';
+import { ErrorCode, errorName } from '../../../../../src/connectors/kafka/wire/errors.ts';
+import type { Connection, Response } from './connection.ts';
+import { LOCK_MS, type Delivery, type Outcome } from './ledger.ts';
+import { GROUP, PARTITIONS, PATIENT_MS } from './topics.ts';
+import type { ShareWorld } from './world.ts';
 
 const ACKNOWLEDGE_TYPES: Readonly<Record<Outcome, number>> = { accept: 1, release: 2, reject: 3, renew: 4 };
 const WAIT_MS = 100;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { allowInternalErrors } from '../../../../support/harness/internal-errors.js';
-import { repeatAlone, scaled, seedOr, thinned } from '../../../../support/harness/switches.js';
-import { withoutStacks } from '../../../stacks.js';
-import { BUGS } from './bugs.js';
-import { ShareWorld } from './world.js';
+import { allowInternalErrors } from '../../../../support/harness/internal-errors.ts';
+import { repeatAlone, scaled, seedOr, thinned } from '../../../../support/harness/switches.ts';
+import { withoutStacks } from '../../../stacks.ts';
+import { BUGS } from './bugs.ts';
+import { ShareWorld } from './world.ts';
 
 const SEEDS = scaled(24);
 const FIRST_SEED = seedOr(1);

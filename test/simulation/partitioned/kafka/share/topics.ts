@@ -1,10 +1,10 @@
 /* The topics of the share group, and the requests of the clients that are not its members. */
-import { buildBatch } from '../../../../../src/connectors/kafka/wire/batch/build.js';
-import { splitBatches } from '../../../../../src/connectors/kafka/wire/batch/header.js';
-import { readRecords } from '../../../../../src/connectors/kafka/wire/batch/records.js';
-import { ErrorCode } from '../../../../../src/connectors/kafka/wire/errors.js';
-import type { Connection } from './connection.js';
-import { LOCK_MS, type DeadLetter } from './ledger.js';
+import { buildBatch } from '../../../../../src/connectors/kafka/wire/batch/build.ts';
+import { splitBatches } from '../../../../../src/connectors/kafka/wire/batch/header.ts';
+import { readRecords } from '../../../../../src/connectors/kafka/wire/batch/records.ts';
+import { ErrorCode } from '../../../../../src/connectors/kafka/wire/errors.ts';
+import type { Connection } from './connection.ts';
+import { LOCK_MS, type DeadLetter } from './ledger.ts';
 
 export const GROUP = 'workers';
 export const PARTITIONS = [0, 1];

@@ -1,19 +1,19 @@
 // A node imports these when it first needs them, which must not take real time.
-import '../../../../../src/connectors/gcp/registry/catalog.js';
-import '../../../../../src/connectors/kafka/partitioned/coordinators.js';
-import '../../../../../src/connectors/kafka/protocol.js';
-import type { Member } from '../../../../../src/cluster/contract.js';
-import { SimulatedBucket } from '../../../../support/simulated/bucket.js';
-import { Disasters } from '../../../disasters.js';
-import { Violation } from '../../../history.js';
-import { configOf, ConnectorHost } from '../../connectors/connector-host.js';
-import { VirtualRuntime } from '../../connectors/runtime.js';
-import type { MemberParts } from '../../node.js';
-import { loadOutbox, PartitionedWorld } from '../../world.js';
-import { Connection } from './connection.js';
-import { ShareLedger } from './ledger.js';
-import { ShareMember } from './member.js';
-import { hasNoLag, join, PARTITIONS, produce, readDeadLetters, shareSettings } from './topics.js';
+import '../../../../../src/connectors/gcp/registry/catalog.ts';
+import '../../../../../src/connectors/kafka/partitioned/coordinators.ts';
+import '../../../../../src/connectors/kafka/protocol.ts';
+import type { Member } from '../../../../../src/cluster/contract.ts';
+import { SimulatedBucket } from '../../../../support/simulated/bucket.ts';
+import { Disasters } from '../../../disasters.ts';
+import { Violation } from '../../../history.ts';
+import { configOf, ConnectorHost } from '../../connectors/connector-host.ts';
+import { VirtualRuntime } from '../../connectors/runtime.ts';
+import type { MemberParts } from '../../node.ts';
+import { loadOutbox, PartitionedWorld } from '../../world.ts';
+import { Connection } from './connection.ts';
+import { ShareLedger } from './ledger.ts';
+import { ShareMember } from './member.ts';
+import { hasNoLag, join, PARTITIONS, produce, readDeadLetters, shareSettings } from './topics.ts';
 
 const TROUBLE_MS = 5_000;
 const CALM_MS = 60_000;

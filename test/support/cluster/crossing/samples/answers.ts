@@ -1,7 +1,7 @@
 // A value for every field of the tables in src/cluster/remote/fields/answers.ts.
-import { BrokerError } from '../../../../../src/core/errors.js';
-import { channel, MESSAGE, RECEIVE, SETTLE, BROWSE, PAGE, PEEKED, PEEKED_VALUES } from '../values.js';
-import { answer, type Fields, type SampleList } from '../ways.js';
+import { BrokerError } from '../../../../../src/core/errors.ts';
+import { channel, MESSAGE, RECEIVE, SETTLE, BROWSE, PAGE, PEEKED, PEEKED_VALUES } from '../values.ts';
+import { answer, type Fields, type SampleList } from '../ways.ts';
 
 export const ANSWERS: SampleList = [
   [

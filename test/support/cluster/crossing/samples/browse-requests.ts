@@ -1,6 +1,6 @@
 // A value for every field of the tables in src/cluster/remote/fields/browse-requests.ts.
-import { channel, TOKEN, TAKE, ORDER, BROWSE, PAGE, CONTENT, REPLACEMENT } from '../values.js';
-import { request, type SampleList } from '../ways.js';
+import { channel, TOKEN, TAKE, ORDER, BROWSE, PAGE, CONTENT, REPLACEMENT } from '../values.ts';
+import { request, type SampleList } from '../ways.ts';
 
 export const BROWSE_REQUESTS: SampleList = [
   [

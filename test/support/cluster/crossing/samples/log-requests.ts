@@ -1,6 +1,6 @@
 // A value for every field of the tables in src/cluster/remote/fields/log-requests.ts.
-import { channel, nothing, signal, MESSAGE, CALL, CONNECTION, WINDOW, WINDOW_VALUES } from '../values.js';
-import { request, type SampleList } from '../ways.js';
+import { channel, nothing, signal, MESSAGE, CALL, CONNECTION, WINDOW, WINDOW_VALUES } from '../values.ts';
+import { request, type SampleList } from '../ways.ts';
 
 export const LOG_REQUESTS: SampleList = [
   [

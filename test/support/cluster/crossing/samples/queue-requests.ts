@@ -19,8 +19,8 @@ import {
   LEASE_VALUE,
   LEASE_END,
   CONTENT,
-} from '../values.js';
-import { request, type Samples, type SampleList } from '../ways.js';
+} from '../values.ts';
+import { request, type Samples, type SampleList } from '../ways.ts';
 
 const LOCK_VALUES = { queue: 'other', group: 'q.g.b', id: 'next' };
 

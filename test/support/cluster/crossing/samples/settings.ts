@@ -1,6 +1,6 @@
 // A value for every field of the tables in src/cluster/remote/fields/settings.ts.
-import { channel } from '../values.js';
-import { setting, type SampleList } from '../ways.js';
+import { channel } from '../values.ts';
+import { setting, type SampleList } from '../ways.ts';
 
 export const SETTINGS: SampleList = [
   [

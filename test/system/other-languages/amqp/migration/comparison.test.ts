@@ -7,9 +7,9 @@ import {
   rabbitMq4Installed,
   startRabbitMq,
   type RabbitMq,
-} from '../../../../clients/amqp/rabbitmq.js';
-import { freePort } from '../../../../support/harness/free-port.js';
-import { fill, manage, numbers, PASSWORD, setUpVhost, takeAll, until } from './parties.js';
+} from '../../../../clients/amqp/rabbitmq.ts';
+import { freePort } from '../../../../support/harness/free-port.ts';
+import { fill, manage, numbers, PASSWORD, setUpVhost, takeAll, until } from './parties.ts';
 
 const PLUGINS = ['mqtt', 'federation', 'random_exchange', 'event_exchange'].map((name) => `rabbitmq_${name}`);
 

@@ -7,9 +7,9 @@ import {
   rabbitMq4Installed,
   startRabbitMq,
   type RabbitMq,
-} from '../../../../clients/amqp/rabbitmq.js';
-import { codeOf } from '../../../../manual/blocks.js';
-import { bodiesOf, fill, manage, numbers, PASSWORD, QUORUM, setUpVhost, takeAll, until } from './parties.js';
+} from '../../../../clients/amqp/rabbitmq.ts';
+import { codeOf } from '../../../../manual/blocks.ts';
+import { bodiesOf, fill, manage, numbers, PASSWORD, QUORUM, setUpVhost, takeAll, until } from './parties.ts';
 
 /** Resolves with the list to which it adds each message. */
 async function consume(channel: ConfirmChannel, queue: string, acknowledges = true): Promise<Message[]> {

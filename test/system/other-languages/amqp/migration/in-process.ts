@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { connect, type ConfirmChannel } from 'amqplib';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../../../src/app/index.js';
-import type { Clock } from '../../../../../src/base/clock.js';
-import { migrate } from '../../../../../src/connectors/amqp/migration/command/run.js';
-import { startServer, urlOf } from '../../../../support/broker/server.js';
+import type { RunningBroker } from '../../../../../src/app/index.ts';
+import type { Clock } from '../../../../../src/base/clock.ts';
+import { migrate } from '../../../../../src/connectors/amqp/migration/command/run.ts';
+import { startServer, urlOf } from '../../../../support/broker/server.ts';
 
 export const DRAINED = 'Every backlog is drained';
 

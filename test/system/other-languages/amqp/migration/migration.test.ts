@@ -8,10 +8,10 @@ import {
   rabbitMq4Installed,
   startRabbitMq,
   type RabbitMq,
-} from '../../../../clients/amqp/rabbitmq.js';
-import { spawnBroker, type BrokerProcess } from '../../../../support/broker/process.js';
-import { temporaryFolder } from '../../../../support/harness/folder.js';
-import { freePort } from '../../../../support/harness/free-port.js';
+} from '../../../../clients/amqp/rabbitmq.ts';
+import { spawnBroker, type BrokerProcess } from '../../../../support/broker/process.ts';
+import { temporaryFolder } from '../../../../support/harness/folder.ts';
+import { freePort } from '../../../../support/harness/free-port.ts';
 import {
   addVhosts,
   bodiesOf,
@@ -26,7 +26,7 @@ import {
   takeAll,
   until,
   WITHOUT_AMQP10,
-} from './parties.js';
+} from './parties.ts';
 
 const VHOST = 'eu/shop 1.ü';
 const AWKWARD = 'Orders: a/b %2F*.';

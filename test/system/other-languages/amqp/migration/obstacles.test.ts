@@ -5,9 +5,9 @@ import {
   rabbitMq4Installed,
   startRabbitMq,
   type RabbitMq,
-} from '../../../../clients/amqp/rabbitmq.js';
-import { runCli } from '../../../../support/broker/cli.js';
-import { urlOf } from '../../../../support/broker/server.js';
+} from '../../../../clients/amqp/rabbitmq.ts';
+import { runCli } from '../../../../support/broker/cli.ts';
+import { urlOf } from '../../../../support/broker/server.ts';
 import {
   bodiesOf,
   fill,
@@ -19,7 +19,7 @@ import {
   setUpVhost,
   takeAll,
   until,
-} from './parties.js';
+} from './parties.ts';
 
 describe.skipIf(!rabbitMq4Installed)('polymq migrate rabbitmq, with obstacles', { timeout: 300_000 }, () => {
   let rabbit: RabbitMq;

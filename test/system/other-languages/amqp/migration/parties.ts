@@ -4,9 +4,9 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { connect, type ConfirmChannel, type Message } from 'amqplib';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { RabbitMq } from '../../../../clients/amqp/rabbitmq.js';
-import { programArguments } from '../../../../support/broker/process.js';
-import { startServer, urlOf } from '../../../../support/broker/server.js';
+import type { RabbitMq } from '../../../../clients/amqp/rabbitmq.ts';
+import { programArguments } from '../../../../support/broker/process.ts';
+import { startServer, urlOf } from '../../../../support/broker/server.ts';
 
 export const PASSWORD = 'm0ver:p@ss/word';
 export const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };

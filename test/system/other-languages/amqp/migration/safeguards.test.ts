@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { DRAINED, fill, omit, setUpMigration, takeAll, until, type Edit } from './in-process.js';
+import { DRAINED, fill, omit, setUpMigration, takeAll, until, type Edit } from './in-process.ts';
 
 const QUORUM = { 'x-queue-type': 'quorum' };
 const LAST_DELIVERY = { ...QUORUM, 'x-delivery-limit': 0 };

@@ -1,4 +1,4 @@
-import type { Random } from '../../../../support/harness/random.js';
+import type { Random } from '../../../../support/harness/random.ts';
 
 /* Patterns and events are built as text, so that they can have long numbers and repeated keys. */
 

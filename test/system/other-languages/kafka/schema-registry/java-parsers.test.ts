@@ -7,14 +7,14 @@ import {
   defaultProblem,
   nameProblem,
   namespaceProblem,
-} from '../../../../../src/connectors/kafka/schema-registry/formats/avro/validate.js';
-import { javaWith } from '../../../../support/harness/foreign.js';
-import { AVRO_JARS } from '../../../../support/harness/sdks.js';
-import { seedOr } from '../../../../support/harness/switches.js';
-import { avroPairs, oddAvroSchemas } from '../../../../support/schemas/avro.js';
-import { oddJsonSchemas } from '../../../../support/schemas/json-schema.js';
-import { shortest, tryParse, verdict } from '../../../../support/schemas/parse.js';
-import { oddProtobufFiles } from '../../../../support/schemas/protobuf.js';
+} from '../../../../../src/connectors/kafka/schema-registry/formats/avro/validate.ts';
+import { javaWith } from '../../../../support/harness/foreign.ts';
+import { AVRO_JARS } from '../../../../support/harness/sdks.ts';
+import { seedOr } from '../../../../support/harness/switches.ts';
+import { avroPairs, oddAvroSchemas } from '../../../../support/schemas/avro.ts';
+import { oddJsonSchemas } from '../../../../support/schemas/json-schema.ts';
+import { shortest, tryParse, verdict } from '../../../../support/schemas/parse.ts';
+import { oddProtobufFiles } from '../../../../support/schemas/protobuf.ts';
 
 const SEED = seedOr(54);
 const java = javaWith(AVRO_JARS);

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
-import { registryAt } from '../../../../clients/kafka/schema-registry/registry-client.js';
-import { startServer, urlOf } from '../../../../support/broker/server.js';
-import { BUILD_ENVIRONMENT } from '../../../../support/deploy-files/testing-examples.js';
-import { goWithModulesOf, nodeWith, pythonWithSdk } from '../../../../support/harness/foreign.js';
-import { GO_PROGRAMS, PYTHON_SDKS, REGISTRY_NODE_CLIENTS } from '../../../../support/harness/sdks.js';
+import { registryAt } from '../../../../clients/kafka/schema-registry/registry-client.ts';
+import { startServer, urlOf } from '../../../../support/broker/server.ts';
+import { BUILD_ENVIRONMENT } from '../../../../support/deploy-files/testing-examples.ts';
+import { goWithModulesOf, nodeWith, pythonWithSdk } from '../../../../support/harness/foreign.ts';
+import { GO_PROGRAMS, PYTHON_SDKS, REGISTRY_NODE_CLIENTS } from '../../../../support/harness/sdks.ts';
 
 /*
  * Each client has a program that prints one order in each of its formats, as a JSON object of hex strings. It then reads a list of

@@ -1,14 +1,14 @@
 import { unescape } from 'node:querystring';
 import { setTimeout } from 'node:timers/promises';
-import type { Clock } from '../../../../../base/clock.js';
-import { isFromRabbitMq4 } from '../../../rabbitmq-versions.js';
-import { MIGRATION_LIMITS } from '../../limits.js';
-import { keyOf, labelOf, type QueueName } from '../../steps.js';
-import type { SourceApi, SourceConnection, SourceNode } from '../source-api.js';
-import { hasStatistics } from '../source-fields.js';
-import { listExamples } from './comparison.js';
-import type { Finding } from './findings.js';
-import type { Situation } from './situation.js';
+import type { Clock } from '../../../../../base/clock.ts';
+import { isFromRabbitMq4 } from '../../../rabbitmq-versions.ts';
+import { MIGRATION_LIMITS } from '../../limits.ts';
+import { keyOf, labelOf, type QueueName } from '../../steps.ts';
+import type { SourceApi, SourceConnection, SourceNode } from '../source-api.ts';
+import { hasStatistics } from '../source-fields.ts';
+import { listExamples } from './comparison.ts';
+import type { Finding } from './findings.ts';
+import type { Situation } from './situation.ts';
 
 const RISK = 'amqp-1.0';
 const LOSSES =

@@ -1,11 +1,11 @@
 // Compares RabbitMQ's topology with the one that Polymq has, or will have after the import.
-import { isObject } from '../../../../../base/json.js';
-import { resourceKey } from '../../../topology/records.js';
-import { bindingId, canonicalJson, type Estate, type EstateBinding, type Resource } from '../../estate.js';
-import { keyOf, labelOf, type QueueName } from '../../steps.js';
-import { riskName, type Finding } from './findings.js';
-import type { Routing } from './routing.js';
-import { isPluginType } from '../../../management/definitions/definitions-import.js';
+import { isObject } from '../../../../../base/json.ts';
+import { resourceKey } from '../../../topology/records.ts';
+import { bindingId, canonicalJson, type Estate, type EstateBinding, type Resource } from '../../estate.ts';
+import { keyOf, labelOf, type QueueName } from '../../steps.ts';
+import { riskName, type Finding } from './findings.ts';
+import type { Routing } from './routing.ts';
+import { isPluginType } from '../../../management/definitions/definitions-import.ts';
 
 /** The settings of a queue that decide whether a message is kept, and where it goes otherwise. */
 const KEEPS_MESSAGES =

@@ -1,16 +1,16 @@
 // Chooses the part of RabbitMQ's definitions that goes to Polymq.
-import { stringifyExactJson, withLongIntegers } from '../../../../../base/exact-json.js';
-import { isObject } from '../../../../../base/json.js';
-import type { Table } from '../../../../../input/schemas/read.js';
-import { entriesOf, readText } from '../../../management/definitions/entries.js';
-import { SHOVEL_COMPONENT } from '../../../model/shovels.js';
-import { resourceKey } from '../../../topology/records.js';
-import { MIGRATION_LIMITS } from '../../limits.js';
-import { labelOf, type MigratedUser } from '../../steps.js';
-import { isOwnPolicy } from '../own-queues.js';
-import type { SourceQueue } from '../source-fields.js';
-import { nameOf } from './source-estate.js';
-import { judgeShovel, type Choice } from './shovels.js';
+import { stringifyExactJson, withLongIntegers } from '../../../../../base/exact-json.ts';
+import { isObject } from '../../../../../base/json.ts';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import { entriesOf, readText } from '../../../management/definitions/entries.ts';
+import { SHOVEL_COMPONENT } from '../../../model/shovels.ts';
+import { resourceKey } from '../../../topology/records.ts';
+import { MIGRATION_LIMITS } from '../../limits.ts';
+import { labelOf, type MigratedUser } from '../../steps.ts';
+import { isOwnPolicy } from '../own-queues.ts';
+import type { SourceQueue } from '../source-fields.ts';
+import { nameOf } from './source-estate.ts';
+import { judgeShovel, type Choice } from './shovels.ts';
 
 /** In the order of the import. A shovel, which is a parameter, must come after its queues. */
 const TOPOLOGY = [

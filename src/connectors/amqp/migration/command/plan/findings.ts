@@ -1,5 +1,5 @@
-import type { QueueName } from '../../steps.js';
-import type { Selection } from '../selection.js';
+import type { QueueName } from '../../steps.ts';
+import type { Selection } from '../selection.ts';
 
 /** Something in which the two brokers differ, or that cannot be read. */
 export interface Finding {

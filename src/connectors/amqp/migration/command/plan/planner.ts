@@ -1,7 +1,7 @@
-import type { Clock } from '../../../../../base/clock.js';
-import { stringifyExactJson } from '../../../../../base/exact-json.js';
-import { BrokerError } from '../../../../../core/errors.js';
-import { entriesOf, readText } from '../../../management/definitions/entries.js';
+import type { Clock } from '../../../../../base/clock.ts';
+import { stringifyExactJson } from '../../../../../base/exact-json.ts';
+import { BrokerError } from '../../../../../core/errors.ts';
+import { entriesOf, readText } from '../../../management/definitions/entries.ts';
 import {
   entryId,
   keyOf,
@@ -11,11 +11,11 @@ import {
   type CallStep,
   type QueueName,
   type Refusal,
-} from '../../steps.js';
-import type { Selection } from '../selection.js';
-import type { Overview, SourceApi } from '../source-api.js';
-import type { SourceQueue } from '../source-fields.js';
-import { Comparison } from './comparison.js';
+} from '../../steps.ts';
+import type { Selection } from '../selection.ts';
+import type { Overview, SourceApi } from '../source-api.ts';
+import type { SourceQueue } from '../source-fields.ts';
+import { Comparison } from './comparison.ts';
 import {
   describeRevoked,
   entryTexts,
@@ -24,7 +24,7 @@ import {
   selectDefinitions,
   without,
   type Definitions,
-} from './definitions.js';
+} from './definitions.ts';
 import {
   acceptOption,
   lastDeliveryRisk,
@@ -33,14 +33,14 @@ import {
   unaccepted,
   type Finding,
   type RiskyFinding,
-} from './findings.js';
-import { Routing } from './routing.js';
-import { defaultDeliveryLimit, nameOf, readBinding, readEstate, type SourceEstate } from './source-estate.js';
-import { Usage } from './usage.js';
-import type { EstateBinding, Resource } from '../../estate.js';
-import { judgeShovel, type Choice } from './shovels.js';
-import type { Table } from '../../../../../input/schemas/read.js';
-import { SHOVEL_COMPONENT } from '../../../model/shovels.js';
+} from './findings.ts';
+import { Routing } from './routing.ts';
+import { defaultDeliveryLimit, nameOf, readBinding, readEstate, type SourceEstate } from './source-estate.ts';
+import { Usage } from './usage.ts';
+import type { EstateBinding, Resource } from '../../estate.ts';
+import { judgeShovel, type Choice } from './shovels.ts';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import { SHOVEL_COMPONENT } from '../../../model/shovels.ts';
 
 export interface Plan extends Omit<Answers['plan'], 'conflicts' | 'comparison'> {
   /** What keeps entries or whole virtual hosts from being copied. */

@@ -1,7 +1,7 @@
-import { resourceKey } from '../../../topology/records.js';
-import type { Estate, EstateBinding, Resource } from '../../estate.js';
-import { keyOf, type QueueName } from '../../steps.js';
-import { isUnlimited } from '../own-queues.js';
+import { resourceKey } from '../../../topology/records.ts';
+import type { Estate, EstateBinding, Resource } from '../../estate.ts';
+import { keyOf, type QueueName } from '../../steps.ts';
+import { isUnlimited } from '../own-queues.ts';
 
 /** Where a message can go from an exchange. */
 interface Reach {

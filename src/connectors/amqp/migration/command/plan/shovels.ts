@@ -1,11 +1,11 @@
 // Decides which of RabbitMQ's shovels are copied. A copy serves the publishers in Polymq, and the original those in RabbitMQ.
 import { unescape } from 'node:querystring';
-import { isObject } from '../../../../../base/json.js';
-import type { Table } from '../../../../../input/schemas/read.js';
-import { keyOf, labelOf, type QueueName } from '../../steps.js';
-import type { SourceQueue } from '../source-fields.js';
-import { riskName, type Finding } from './findings.js';
-import { nameOf } from './source-estate.js';
+import { isObject } from '../../../../../base/json.ts';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import { keyOf, labelOf, type QueueName } from '../../steps.ts';
+import type { SourceQueue } from '../source-fields.ts';
+import { riskName, type Finding } from './findings.ts';
+import { nameOf } from './source-estate.ts';
 
 export interface Choice {
   /** The queues of the selected virtual hosts, and those of them that move, by `keyOf`. */

@@ -1,9 +1,9 @@
-import type { Table } from '../../../../../input/schemas/read.js';
-import type { Resource } from '../../estate.js';
-import type { BrokerFacts } from '../../steps.js';
-import type { Overview } from '../source-api.js';
-import type { SourceQueue } from '../source-fields.js';
-import type { Routing } from './routing.js';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import type { Resource } from '../../estate.ts';
+import type { BrokerFacts } from '../../steps.ts';
+import type { Overview } from '../source-api.ts';
+import type { SourceQueue } from '../source-fields.ts';
+import type { Routing } from './routing.ts';
 
 /** What the planner knows when it looks at RabbitMQ's clients. */
 export interface Situation {

@@ -1,18 +1,18 @@
 // Reads RabbitMQ's topology. RabbitMQ itself says which policies apply.
-import { isObject } from '../../../../../base/json.js';
-import type { Table } from '../../../../../input/schemas/read.js';
-import { entriesOf, readText } from '../../../management/definitions/entries.js';
-import { tableFromJson, tableToJson } from '../../../mapping/json-headers.js';
-import { effectiveArguments, mergedDefinition } from '../../../mapping/policy-definition.js';
-import type { PolicyDefinition, QueueType } from '../../../model/types.js';
-import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../../rabbitmq-versions.js';
-import { PolicySet, type ApplyTo, type PolicySide } from '../../../topology/policy-set.js';
-import type { FieldTable } from '../../../wire/field-table.js';
-import { describeResource, type Estate, type EstateBinding, type Resource } from '../../estate.js';
-import { keyOf, type QueueName } from '../../steps.js';
-import { isOwnPolicy } from '../own-queues.js';
-import type { QueueStatistics, SourceApi, SourceExchange } from '../source-api.js';
-import type { SourceQueue } from '../source-fields.js';
+import { isObject } from '../../../../../base/json.ts';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import { entriesOf, readText } from '../../../management/definitions/entries.ts';
+import { tableFromJson, tableToJson } from '../../../mapping/json-headers.ts';
+import { effectiveArguments, mergedDefinition } from '../../../mapping/policy-definition.ts';
+import type { PolicyDefinition, QueueType } from '../../../model/types.ts';
+import { isFromRabbitMq4, RABBITMQ_4_DEFAULTS } from '../../../rabbitmq-versions.ts';
+import { PolicySet, type ApplyTo, type PolicySide } from '../../../topology/policy-set.ts';
+import type { FieldTable } from '../../../wire/field-table.ts';
+import { describeResource, type Estate, type EstateBinding, type Resource } from '../../estate.ts';
+import { keyOf, type QueueName } from '../../steps.ts';
+import { isOwnPolicy } from '../own-queues.ts';
+import type { QueueStatistics, SourceApi, SourceExchange } from '../source-api.ts';
+import type { SourceQueue } from '../source-fields.ts';
 
 export interface SourceEstate extends Estate {
   /** The queues and exchanges whose policy federates them. */

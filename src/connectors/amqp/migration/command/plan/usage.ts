@@ -1,14 +1,14 @@
 // Compares what RabbitMQ's clients use, besides the topology, with what Polymq offers.
-import type { Clock } from '../../../../../base/clock.js';
-import type { Table } from '../../../../../input/schemas/read.js';
-import { entriesOf } from '../../../management/definitions/entries.js';
-import { announcedRules, RABBITMQ_VERSIONS } from '../../../rabbitmq-versions.js';
-import type { BrokerFacts } from '../../steps.js';
-import type { SourceApi, SourceConnection, SourceNode } from '../source-api.js';
-import { hasStatistics } from '../source-fields.js';
-import { Amqp10Usage } from './amqp10-usage.js';
-import { POLLING_RISK, type Finding } from './findings.js';
-import type { Situation } from './situation.js';
+import type { Clock } from '../../../../../base/clock.ts';
+import type { Table } from '../../../../../input/schemas/read.ts';
+import { entriesOf } from '../../../management/definitions/entries.ts';
+import { announcedRules, RABBITMQ_VERSIONS } from '../../../rabbitmq-versions.ts';
+import type { BrokerFacts } from '../../steps.ts';
+import type { SourceApi, SourceConnection, SourceNode } from '../source-api.ts';
+import { hasStatistics } from '../source-fields.ts';
+import { Amqp10Usage } from './amqp10-usage.ts';
+import { POLLING_RISK, type Finding } from './findings.ts';
+import type { Situation } from './situation.ts';
 
 /** By RabbitMQ's name for a listener: how its connections name the protocol, and what gives it to them in Polymq. */
 const PROTOCOLS: Readonly<Record<string, readonly [RegExp | undefined, string]>> = {

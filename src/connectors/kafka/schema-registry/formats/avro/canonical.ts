@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isObject } from '../../../../../base/json.js';
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { withSortedKeys } from '../json-text.js';
-import { FORMAT_LIMITS } from '../limits.js';
-import { namespaceOf, PRIMITIVES, qualify } from './names.js';
+import { isObject } from '../../../../../base/json.ts';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { withSortedKeys } from '../json-text.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
+import { namespaceOf, PRIMITIVES, qualify } from './names.ts';
 
 type JsonObject = Record<string, unknown>;
 

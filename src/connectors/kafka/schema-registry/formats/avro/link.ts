@@ -1,6 +1,6 @@
-import type { LinkedType } from '../../../../kit/schemas/avro-node.js';
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { namespaceOf, PRIMITIVES, qualify } from './names.js';
+import type { LinkedType } from '../../../../kit/schemas/avro-node.ts';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { namespaceOf, PRIMITIVES, qualify } from './names.ts';
 
 /** What `selfContainedAvro` returns. It has not checked the parts that are `unknown` here. */
 type Written = string | Written[] | WrittenObject;

@@ -1,11 +1,11 @@
-import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.js';
-import { compileAvroNodes } from '../../../../kit/schemas/avro-compile.js';
-import type { AvroNode } from '../../../../kit/schemas/avro-node.js';
-import { parseSchemaJson } from '../json-text.js';
-import { FORMAT_LIMITS } from '../limits.js';
-import type { Dependencies } from '../references.js';
-import { canonicalAvro, comparableAvro, selfContainedAvro } from './canonical.js';
-import { linkAvro } from './link.js';
+import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.ts';
+import { compileAvroNodes } from '../../../../kit/schemas/avro-compile.ts';
+import type { AvroNode } from '../../../../kit/schemas/avro-node.ts';
+import { parseSchemaJson } from '../json-text.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
+import type { Dependencies } from '../references.ts';
+import { canonicalAvro, comparableAvro, selfContainedAvro } from './canonical.ts';
+import { linkAvro } from './link.ts';
 
 /** Strings and comments, terminated or not. */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\r\n]*|\/\*[^]*?(?:\*\/|$)/g;

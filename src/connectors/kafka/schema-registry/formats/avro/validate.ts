@@ -1,9 +1,9 @@
 /** The optional checks of Avro's Java parser. Each returns the first problem that it finds. */
-import { isObject } from '../../../../../base/json.js';
-import { StepBudget, StepLimitError } from '../../../../../base/step-budget.js';
-import { cut } from '../../../../kit/refusals/excerpt.js';
-import type { AvroNode } from '../../../../kit/schemas/avro-node.js';
-import { FORMAT_LIMITS } from '../limits.js';
+import { isObject } from '../../../../../base/json.ts';
+import { StepBudget, StepLimitError } from '../../../../../base/step-budget.ts';
+import { cut } from '../../../../kit/refusals/excerpt.ts';
+import type { AvroNode } from '../../../../kit/schemas/avro-node.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
 
 const NAME = /^[A-Za-z_]\w*$/;
 const NAME_RULE = 'must begin with a letter or an underscore, and may have only those and digits';

@@ -1,6 +1,6 @@
-import { isObject } from '../../../../../base/json.js';
-import { subschemasOf, type JsonSchema, type JsonSchemaObject } from './keywords.js';
-import type { ParsedJsonSchema } from './parse.js';
+import { isObject } from '../../../../../base/json.ts';
+import { subschemasOf, type JsonSchema, type JsonSchemaObject } from './keywords.ts';
+import type { ParsedJsonSchema } from './parse.ts';
 
 /** A validator would use these to resolve references or to choose a draft. The parser has done the first, and the root decides the second. */
 const LINKING_KEYWORDS = [

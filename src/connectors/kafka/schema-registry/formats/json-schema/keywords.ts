@@ -1,4 +1,4 @@
-import { isObject } from '../../../../../base/json.js';
+import { isObject } from '../../../../../base/json.ts';
 
 /** A JSON Schema of any draft from 4 to 2020-12. */
 export type JsonSchema = boolean | JsonSchemaObject;

@@ -1,16 +1,16 @@
-import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.js';
-import { isObject } from '../../../../../base/json.js';
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { parseSchemaJson, withSortedKeys } from '../json-text.js';
-import { FORMAT_LIMITS } from '../limits.js';
-import type { Dependencies } from '../references.js';
+import { parseExactJson, stringifyExactJson } from '../../../../../base/exact-json.ts';
+import { isObject } from '../../../../../base/json.ts';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { parseSchemaJson, withSortedKeys } from '../json-text.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
+import type { Dependencies } from '../references.ts';
 import {
   isJsonSchema,
   keywordProblem,
   subschemasOf,
   type JsonSchema,
   type JsonSchemaObject,
-} from './keywords.js';
+} from './keywords.ts';
 
 export interface ParsedJsonSchema {
   readonly type: 'JSON';

@@ -1,12 +1,12 @@
 import { create, type DescMessage, type Message, type Registry } from '@bufbuild/protobuf';
 import * as wkt from '@bufbuild/protobuf/wkt';
 import type { Enum, Field, IParserResult, ReflectionObject, Service, Type } from 'protobufjs';
-import { protobufjs } from '../../../../kit/on-demand.js';
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { escapeLiteral, type ProtoSource } from './literals.js';
-import { defaultJsonName, joinName, lookUp, mapEntryName } from './names.js';
-import type { WrittenOption } from './option-syntax.js';
-import type { OptionReader } from './options.js';
+import { protobufjs } from '../../../../kit/on-demand.ts';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { escapeLiteral, type ProtoSource } from './literals.ts';
+import { defaultJsonName, joinName, lookUp, mapEntryName } from './names.ts';
+import type { WrittenOption } from './option-syntax.ts';
+import type { OptionReader } from './options.ts';
 
 const FieldType = wkt.FieldDescriptorProto_Type;
 const Label = wkt.FieldDescriptorProto_Label;

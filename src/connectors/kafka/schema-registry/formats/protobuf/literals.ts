@@ -1,6 +1,6 @@
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { SCHEMA_LIMITS } from '../../../../kit/schemas/limits.js';
-import { FORMAT_LIMITS } from '../limits.js';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { SCHEMA_LIMITS } from '../../../../kit/schemas/limits.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
 
 /** Comments and strings, terminated or not, and integers that a double may not hold. */
 const TOKENS =

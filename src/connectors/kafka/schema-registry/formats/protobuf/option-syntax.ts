@@ -2,10 +2,10 @@
  * protobuf.js misreads custom options: it splits `(a).(b.c)` at every dot, drops a repeated value that is zero, flattens the options of
  * an enum's values, and does not know `<…>`. So they are parsed here, and that parser gets a numbered placeholder for each.
  */
-import { JSON_DEPTH_MAX } from '../../../../../base/json-depth.js';
-import { isObject } from '../../../../../base/json.js';
-import { SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { FORMAT_LIMITS } from '../limits.js';
+import { JSON_DEPTH_MAX } from '../../../../../base/json-depth.ts';
+import { isObject } from '../../../../../base/json.ts';
+import { SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
 
 /** An option's name, with parentheses if it is an extension, and its value. A field that a value repeats is an array. */
 export type WrittenOption = readonly [name: string, value: unknown];

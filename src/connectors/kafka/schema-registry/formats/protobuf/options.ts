@@ -11,10 +11,10 @@ import {
 import { reflect } from '@bufbuild/protobuf/reflect';
 import { fromText, toText } from '@bufbuild/protobuf/txtpb';
 import { FieldDescriptorProto_Type } from '@bufbuild/protobuf/wkt';
-import { isObject } from '../../../../../base/json.js';
-import { escapeLiteral, type ProtoSource } from './literals.js';
-import { lookUp } from './names.js';
-import type { CustomOptions, WrittenOption } from './option-syntax.js';
+import { isObject } from '../../../../../base/json.ts';
+import { escapeLiteral, type ProtoSource } from './literals.ts';
+import { lookUp } from './names.ts';
+import type { CustomOptions, WrittenOption } from './option-syntax.ts';
 
 type AnyField = DescField | DescExtension;
 

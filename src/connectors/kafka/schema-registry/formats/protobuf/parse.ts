@@ -13,17 +13,17 @@ import {
   type FileDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 import { nestedTypes } from '@bufbuild/protobuf/reflect';
-import type { Steps } from '../../../../../base/slices.js';
-import { protobufjs } from '../../../../kit/on-demand.js';
-import { problemOf, SchemaError } from '../../../../kit/schemas/schema-error.js';
-import { FORMAT_LIMITS } from '../limits.js';
-import type { Dependencies } from '../references.js';
-import { BUILT_IN_TEXTS, CONFLUENT_META, WELL_KNOWN_FILES } from './built-in-files.js';
-import { DescriptorBuilder, importsOf } from './from-text.js';
-import { ProtoSource } from './literals.js';
-import { CustomOptions } from './option-syntax.js';
-import { OptionReader } from './options.js';
-import { printProtoFile } from './to-text.js';
+import type { Steps } from '../../../../../base/slices.ts';
+import { protobufjs } from '../../../../kit/on-demand.ts';
+import { problemOf, SchemaError } from '../../../../kit/schemas/schema-error.ts';
+import { FORMAT_LIMITS } from '../limits.ts';
+import type { Dependencies } from '../references.ts';
+import { BUILT_IN_TEXTS, CONFLUENT_META, WELL_KNOWN_FILES } from './built-in-files.ts';
+import { DescriptorBuilder, importsOf } from './from-text.ts';
+import { ProtoSource } from './literals.ts';
+import { CustomOptions } from './option-syntax.ts';
+import { OptionReader } from './options.ts';
+import { printProtoFile } from './to-text.ts';
 
 export interface ParsedProtobuf {
   readonly type: 'PROTOBUF';

@@ -1,8 +1,8 @@
 import type { DescMessage, Message, Registry } from '@bufbuild/protobuf';
 import * as wkt from '@bufbuild/protobuf/wkt';
-import { escapeLiteral } from './literals.js';
-import { defaultJsonName, joinName } from './names.js';
-import { printOptions } from './options.js';
+import { escapeLiteral } from './literals.ts';
+import { defaultJsonName, joinName } from './names.ts';
+import { printOptions } from './options.ts';
 
 const FieldType = wkt.FieldDescriptorProto_Type;
 const Label = wkt.FieldDescriptorProto_Label;

@@ -1,12 +1,12 @@
-import { cut } from '../../../../kit/refusals/excerpt.js';
-import { RegistryCode, RegistryError, unsupported } from '../../errors.js';
-import { checkContext, contextNamed } from '../../subject-names.js';
-import type { Handler } from '../call.js';
-import { SCHEMA_ROUTES } from './schemas.js';
-import { SETTINGS_ROUTES } from './settings.js';
-import { SUBJECT_ROUTES } from './subjects.js';
-import { authorize } from '../../../../kit/access/declarations.js';
-import { REGISTRY_RIGHTS, type RouteName, type Routes } from '../rights.js';
+import { cut } from '../../../../kit/refusals/excerpt.ts';
+import { RegistryCode, RegistryError, unsupported } from '../../errors.ts';
+import { checkContext, contextNamed } from '../../subject-names.ts';
+import type { Handler } from '../call.ts';
+import { SCHEMA_ROUTES } from './schemas.ts';
+import { SETTINGS_ROUTES } from './settings.ts';
+import { SUBJECT_ROUTES } from './subjects.ts';
+import { authorize } from '../../../../kit/access/declarations.ts';
+import { REGISTRY_RIGHTS, type RouteName, type Routes } from '../rights.ts';
 
 /** The release of Confluent's server whose API this one follows. Tools choose their requests by it. */
 const API_VERSION = '8.0.0';

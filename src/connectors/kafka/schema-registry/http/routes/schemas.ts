@@ -1,12 +1,12 @@
-import { Slice } from '../../../../../base/slices.js';
-import { channelOfSubject, seesSchema, seesSubject } from '../../access.js';
-import { notPermitted, RegistryCode, RegistryError, schemaNotFound } from '../../errors.js';
-import { SCHEMA_TYPES } from '../../config.js';
-import { isLive, type StoredSchema, type VersionRecord } from '../../store/records.js';
-import { contextName, contextOf } from '../../subject-names.js';
-import { formattedText, schemaJson, versionJson } from '../answers.js';
-import { BareText, type Call } from '../call.js';
-import type { Routes } from '../rights.js';
+import { Slice } from '../../../../../base/slices.ts';
+import { channelOfSubject, seesSchema, seesSubject } from '../../access.ts';
+import { notPermitted, RegistryCode, RegistryError, schemaNotFound } from '../../errors.ts';
+import { SCHEMA_TYPES } from '../../config.ts';
+import { isLive, type StoredSchema, type VersionRecord } from '../../store/records.ts';
+import { contextName, contextOf } from '../../subject-names.ts';
+import { formattedText, schemaJson, versionJson } from '../answers.ts';
+import { BareText, type Call } from '../call.ts';
+import type { Routes } from '../rights.ts';
 
 /** The size of one list of schemas. */
 const LIST_CHARS_MAX = 16 * 2 ** 20;

@@ -1,11 +1,11 @@
-import { COMPATIBILITY_LEVELS } from '../../config.js';
-import { RegistryCode, RegistryError, subjectNotFound, unsupported } from '../../errors.js';
-import { GLOBAL, MODES, type SubjectSettings } from '../../store/records.js';
-import { changeSettings, requireWritable, setMode } from '../../store/settings.js';
-import { checkContext, contextOf, GLOBAL_CONTEXT } from '../../subject-names.js';
-import { isSet, jsonBody } from '../bodies.js';
-import type { Call } from '../call.js';
-import type { Routes } from '../rights.js';
+import { COMPATIBILITY_LEVELS } from '../../config.ts';
+import { RegistryCode, RegistryError, subjectNotFound, unsupported } from '../../errors.ts';
+import { GLOBAL, MODES, type SubjectSettings } from '../../store/records.ts';
+import { changeSettings, requireWritable, setMode } from '../../store/settings.ts';
+import { checkContext, contextOf, GLOBAL_CONTEXT } from '../../subject-names.ts';
+import { isSet, jsonBody } from '../bodies.ts';
+import type { Call } from '../call.ts';
+import type { Routes } from '../rights.ts';
 
 /** The fields of Confluent's configuration that would change what the registry does, and that this one lacks. */
 const UNSUPPORTED_FIELDS =

@@ -1,16 +1,16 @@
-import { seesSchema, seesSubject } from '../../access.js';
-import { CompatibilityCheck } from '../../compatibility/check.js';
-import { schemaNotFound, subjectNotFound, versionNotFound } from '../../errors.js';
-import { findVersion, parseCandidate } from '../../store/candidate.js';
-import { deleteSubject, deleteVersion } from '../../store/delete.js';
-import { isLive, type VersionRecord } from '../../store/records.js';
-import { register, validateNew } from '../../store/register.js';
-import { ANY_CONTEXT, contextName, contextOf } from '../../subject-names.js';
-import { formattedText, versionJson } from '../answers.js';
-import { schemaBody } from '../bodies.js';
-import { BareText, type Call } from '../call.js';
-import { requireNeeds } from '../../../../kit/access/declarations.js';
-import { REGISTER, type Routes } from '../rights.js';
+import { seesSchema, seesSubject } from '../../access.ts';
+import { CompatibilityCheck } from '../../compatibility/check.ts';
+import { schemaNotFound, subjectNotFound, versionNotFound } from '../../errors.ts';
+import { findVersion, parseCandidate } from '../../store/candidate.ts';
+import { deleteSubject, deleteVersion } from '../../store/delete.ts';
+import { isLive, type VersionRecord } from '../../store/records.ts';
+import { register, validateNew } from '../../store/register.ts';
+import { ANY_CONTEXT, contextName, contextOf } from '../../subject-names.ts';
+import { formattedText, versionJson } from '../answers.ts';
+import { schemaBody } from '../bodies.ts';
+import { BareText, type Call } from '../call.ts';
+import { requireNeeds } from '../../../../kit/access/declarations.ts';
+import { REGISTER, type Routes } from '../rights.ts';
 
 export const SUBJECT_ROUTES: Routes = {
   'GET contexts': listContexts,

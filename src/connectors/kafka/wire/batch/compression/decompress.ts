@@ -1,10 +1,10 @@
 import { promisify } from 'node:util';
 import { gunzip, gunzipSync } from 'node:zlib';
-import type { Compression } from '../header.js';
-import { decompressLz4 } from './lz4.js';
-import { tooLarge, undecodable } from './output.js';
-import { decompressSnappy } from './snappy.js';
-import { decompressZstd } from './zstd.js';
+import type { Compression } from '../header.ts';
+import { decompressLz4 } from './lz4.ts';
+import { tooLarge, undecodable } from './output.ts';
+import { decompressSnappy } from './snappy.ts';
+import { decompressZstd } from './zstd.ts';
 
 /** The records of one batch after decompression. A caller may set a lower limit. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 2 ** 20;

@@ -1,6 +1,6 @@
 // The LZ4 frame and block formats. Batches are stored as they arrive, so this refuses what a consumer's decoder would refuse.
-import { Output, undecodable } from './output.js';
-import { xxhash32 } from './xxhash32.js';
+import { Output, undecodable } from './output.ts';
+import { xxhash32 } from './xxhash32.ts';
 
 const FRAME_MAGIC = 0x184d2204;
 const FLAG = { blockChecksums: 0x10, contentSize: 0x08, contentChecksum: 0x04 } as const;

@@ -1,5 +1,5 @@
-import { ErrorCode, KafkaError } from '../../errors.js';
-import { invalidRecord, type Compression } from '../header.js';
+import { ErrorCode, KafkaError } from '../../errors.ts';
+import { invalidRecord, type Compression } from '../header.ts';
 
 /** Up to this length, a loop is faster than a call into the runtime. */
 const LOOP_COPY_BYTES_MAX = 256;

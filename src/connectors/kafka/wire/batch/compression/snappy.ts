@@ -1,5 +1,5 @@
 // Snappy, as one bare block (librdkafka) or in the framing of snappy-java: a header, and then blocks with their lengths.
-import { Output, undecodable } from './output.js';
+import { Output, undecodable } from './output.ts';
 
 const JAVA_MAGIC = Buffer.from('\x82SNAPPY\0', 'latin1');
 const JAVA_HEADER_BYTES = 16;

@@ -1,6 +1,6 @@
 import { createRequire } from 'node:module';
 import { expect, it } from 'vitest';
-import { decompress } from './decompress.js';
+import { decompress } from './decompress.ts';
 
 it('loads the zstd library for the first zstd batch, without waiting', () => {
   const require = createRequire(import.meta.url);

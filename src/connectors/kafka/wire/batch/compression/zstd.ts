@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import type * as ZstdLibrary from '@bokuweb/zstd-wasm';
-import { asBuffer } from '../../bytes.js';
-import { tooLarge, undecodable } from './output.js';
+import { asBuffer } from '../../bytes.ts';
+import { tooLarge, undecodable } from './output.ts';
 
 /**
  * A frame with no content and no declared size. The library allocates whatever size the first frame declares, and takes our limit

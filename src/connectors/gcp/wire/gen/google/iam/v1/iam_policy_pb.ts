@@ -18,10 +18,10 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { GetPolicyOptions } from "./options_pb.js";
-import { file_google_iam_v1_options } from "./options_pb.js";
-import type { Policy, PolicySchema } from "./policy_pb.js";
-import { file_google_iam_v1_policy } from "./policy_pb.js";
+import type { GetPolicyOptions } from "./options_pb.ts";
+import { file_google_iam_v1_options } from "./options_pb.ts";
+import type { Policy, PolicySchema } from "./policy_pb.ts";
+import { file_google_iam_v1_policy } from "./policy_pb.ts";
 import type { FieldMask } from "@bufbuild/protobuf/wkt";
 import { file_google_protobuf_field_mask } from "@bufbuild/protobuf/wkt";
 import type { Message } from "@bufbuild/protobuf";

@@ -18,8 +18,8 @@
 
 import type { GenEnum, GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Expr } from "../../type/expr_pb.js";
-import { file_google_type_expr } from "../../type/expr_pb.js";
+import type { Expr } from "../../type/expr_pb.ts";
+import { file_google_type_expr } from "../../type/expr_pb.ts";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**

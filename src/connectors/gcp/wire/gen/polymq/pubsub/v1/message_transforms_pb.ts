@@ -7,10 +7,10 @@
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { MessageTransform, PubsubMessage } from "../../../google/pubsub/v1/pubsub_pb.js";
-import { file_google_pubsub_v1_pubsub } from "../../../google/pubsub/v1/pubsub_pb.js";
-import type { Status } from "../../../google/rpc/status_pb.js";
-import { file_google_rpc_status } from "../../../google/rpc/status_pb.js";
+import type { MessageTransform, PubsubMessage } from "../../../google/pubsub/v1/pubsub_pb.ts";
+import { file_google_pubsub_v1_pubsub } from "../../../google/pubsub/v1/pubsub_pb.ts";
+import type { Status } from "../../../google/rpc/status_pb.ts";
+import { file_google_rpc_status } from "../../../google/rpc/status_pb.ts";
 import type { Message } from "@bufbuild/protobuf";
 
 /**
