@@ -1,4 +1,3 @@
-import { deferred } from '../../src/base/deferred.ts';
 import { AmqpConnection } from '../client/amqp.ts';
 import { publishTemplate } from '../client/amqp-frames.ts';
 import { bodyText, readSequence, writeSequence } from '../client/body.ts';
@@ -79,7 +78,7 @@ async function openPublisher(lane: Lane, port: number): Promise<Loop> {
 }
 
 async function openConsumer(lane: Lane, port: number): Promise<Loop> {
-  const closed = deferred<string>();
+  const closed = Promise.withResolvers<string>();
   const connection: AmqpConnection = await AmqpConnection.open({
     port,
     onClose: closed.resolve,

@@ -1,5 +1,4 @@
 import { realTime } from '../base/clock.ts';
-import { deferred } from '../base/deferred.ts';
 import type { Address } from '../connectors/kit/connector.ts';
 import { applyOrFail } from '../connectors/kit/declaration-steps.ts';
 import type { InitProgress, InitScript } from '../connectors/kit/lifetime.ts';
@@ -29,7 +28,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
   readonly #parts: InstanceParts;
   readonly #serving: Serving;
   readonly #life: Lifecycle;
-  readonly #lockLost = deferred<string>();
+  readonly #lockLost = Promise.withResolvers<string>();
   readonly #init: InitProgress = { scripts: [], isComplete: false };
   readonly #stopping = new AbortController();
   #journal: Journal | undefined;

@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from './clock.ts';
-import { deferred } from './deferred.ts';
 import { within } from './within.ts';
 
 it('resolves when the work finishes, and leaves no timer', async () => {
@@ -11,7 +10,7 @@ it('resolves when the work finishes, and leaves no timer', async () => {
 });
 
 it('resolves at the timeout, and ignores a later failure', async () => {
-  const [clock, work] = [new ManualClock(), deferred()];
+  const [clock, work] = [new ManualClock(), Promise.withResolvers()];
   const waited = within(clock, 10, work.promise);
   clock.advance(10);
   await waited;

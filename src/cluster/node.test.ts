@@ -4,7 +4,6 @@ import {
   type MemoryClusterOptions,
   type MemoryNode,
 } from '../../test/support/cluster/memory-cluster.ts';
-import { deferred } from '../base/deferred.ts';
 import type { Broker } from '../core/broker-api.ts';
 import { channelName, type ChannelName } from '../core/channel-name.ts';
 import type { OutgoingMessage } from '../core/message.ts';
@@ -331,7 +330,7 @@ describe('when partitions move', () => {
     const [controller, other] = await threeNodes();
     await controller.broker.change(make(...ALL));
     await controller.broker.send(ALL.map((channel) => to(channel, 'x')));
-    const answer = deferred<undefined>();
+    const answer = Promise.withResolvers<undefined>();
     for (const partition of controller.node.own.all()) {
       const stats = partition.stats.bind(partition);
       vi.spyOn(partition, 'stats').mockImplementation((names) => answer.promise.then(() => stats(names)));
@@ -356,7 +355,7 @@ describe('when partitions move', () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [controller, other] = [await cluster.join('starting'), await cluster.join()];
     await controller.broker.change(make(a));
-    const written = deferred<undefined>();
+    const written = Promise.withResolvers<undefined>();
     const [own] = other.node.own.all();
     vi.spyOn(own!.journal, 'writeCheckpoint').mockReturnValue(written.promise);
     const rest = vi.spyOn(own!.broker, 'rest');

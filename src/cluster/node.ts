@@ -36,7 +36,6 @@ import { Reclaims } from './facade/reclaims.ts';
 import { leaderWaitMs } from './held-calls.ts';
 import { HolderChecks } from './holder-checks.ts';
 import { CallChecks } from './facade/call-checks.ts';
-import { deferred, type Deferred } from '../base/deferred.ts';
 
 /** How often, in one node lease, a node checks the assignment of partitions and its catalog lease. */
 const POLLS_PER_LEASE = 20;
@@ -120,7 +119,7 @@ export class ClusterNode {
   readonly #reclaims: Reclaims;
   readonly #callChecks: CallChecks;
   /** Resolves for each open broker when this node begins to serve it. */
-  readonly #served = new WeakMap<OpenBroker, Deferred<OwnPartition>>();
+  readonly #served = new WeakMap<OpenBroker, PromiseWithResolvers<OwnPartition>>();
   readonly #balancer: Balancer;
   readonly #live: Live;
   readonly #extensions: Extensions = { translators: new Map(), routers: new Map(), fanOuts: new Map() };
@@ -248,7 +247,7 @@ export class ClusterNode {
     const { partition, ...options } = request;
     const peerPartitions = this.#peerPartitionsOf(partition);
     const own = log.child({ partition });
-    const served = deferred<OwnPartition>();
+    const served = Promise.withResolvers<OwnPartition>();
     const broker = await open({
       ...options,
       clock,

@@ -1,7 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TakeOverFailed } from '../../src/app/instance.ts';
 import { ManualClock, SystemClock } from '../../src/base/clock.ts';
-import { deferred } from '../../src/base/deferred.ts';
 import { silentLog } from '../../src/base/log.ts';
 import { nextTurn } from '../../src/base/turn.ts';
 import type { MemberAbout } from '../../src/cluster/contract.ts';
@@ -202,7 +201,7 @@ describe('a leader that cannot open the controller partition', () => {
 describe('a stopping leader of the controller partition', () => {
   it('serves until its follower has caught up and its checkpoint is written', async () => {
     const rig = await new Rig().start();
-    const written = deferred<undefined>();
+    const written = Promise.withResolvers<undefined>();
     rig.broker.rest.mockReturnValue(written.promise);
     rig.others = { two: { role: 'loading', lag: 300 } };
     const resigned = vi.fn();

@@ -1,5 +1,4 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import type { Clients, Send } from './clients.ts';
 
 const BETWEEN_SENDS_MS = 100;
@@ -13,7 +12,7 @@ export interface QueueFigures {
 export class QueueUser {
   #sent = 0;
   #sentAt: number | undefined;
-  #awaited: Deferred<void> | undefined;
+  #awaited: PromiseWithResolvers<void> | undefined;
   #pauseMs = 0;
   #repeated = 0;
   #isStopped = false;
@@ -46,7 +45,7 @@ export class QueueUser {
     const isSent = async (): Promise<boolean> => this.#isStopped || send(this.#sent);
     while (!this.#isStopped) {
       this.#sent++;
-      const delivered: Deferred<void> = deferred();
+      const delivered: PromiseWithResolvers<void> = Promise.withResolvers();
       this.#awaited = delivered;
       this.#sentAt = performance.now();
       while (!(await isSent())) await sleep(BETWEEN_SENDS_MS);

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import { deferred } from '../../base/deferred.ts';
 import type { Member, MemberAbout } from '../../cluster/contract.ts';
 import { leadershipNameOf } from '../../cluster/partitions/leadership-name.ts';
 import type { ControllerElection } from '../../cluster/partitions/controller-election.ts';
@@ -53,7 +52,7 @@ export class Membership {
   readonly #parts: MembershipParts;
   readonly #id: string;
   readonly #cache: JournalCache;
-  readonly #ownConnectors = deferred<Admit>();
+  readonly #ownConnectors = Promise.withResolvers<Admit>();
   #cluster: Cluster | undefined;
   #standby: StandbyListeners | undefined;
   #hasFoundNewCluster = false;

@@ -1,5 +1,4 @@
 import { SystemClock, type Clock, type Timer } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { ClockGuard } from '../../cluster/clocks/clock-guard.ts';
 import { MessageClock } from '../../cluster/clocks/message-clock.ts';
 import type { MemberAbout } from '../../cluster/contract.ts';
@@ -15,7 +14,7 @@ import type { Membership } from './membership.ts';
 export class SelfChecks {
   readonly #parts: InstanceParts;
   readonly #guard: ClockGuard | undefined;
-  readonly #failed = deferred<string>();
+  readonly #failed = Promise.withResolvers<string>();
 
   constructor(parts: InstanceParts) {
     this.#parts = parts;

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { TakeOverFailed } from '../instance.ts';
@@ -9,8 +8,8 @@ import type { Instance, RunningBroker } from '../start.ts';
 
 interface Made {
   readonly isPatient: boolean;
-  readonly starting: Deferred<RunningBroker>;
-  readonly ended: Deferred<string>;
+  readonly starting: PromiseWithResolvers<RunningBroker>;
+  readonly ended: PromiseWithResolvers<string>;
   /** How long a stop takes; default: no time. */
   stopping: Promise<void>;
   stops: number;
@@ -22,7 +21,7 @@ class Run {
   readonly made: Made[] = [];
   ready = 0;
   outcome: unknown = 'runs';
-  readonly #stopped = deferred<undefined>();
+  readonly #stopped = Promise.withResolvers<undefined>();
   #isAsked = false;
 
   constructor() {
@@ -42,8 +41,8 @@ class Run {
   #make(isPatient: boolean): Instance {
     const made: Made = {
       isPatient,
-      starting: deferred(),
-      ended: deferred(),
+      starting: Promise.withResolvers(),
+      ended: Promise.withResolvers(),
       stopping: Promise.resolve(),
       stops: 0,
     };
@@ -133,7 +132,7 @@ describe('a run', () => {
   it('makes nothing new when it is asked to stop while it lets go of what it lost', async () => {
     const run = new Run();
     await run.serve();
-    const letGo = deferred<undefined>();
+    const letGo = Promise.withResolvers<undefined>();
     run.last.stopping = letGo.promise.then(() => undefined);
     run.last.ended.resolve('paused for too long');
     await settled();

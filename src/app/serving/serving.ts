@@ -38,7 +38,6 @@ import { ConnectorCredentials } from './credentials.ts';
 import type { OwnBroker } from '../../core/own-broker.ts';
 import { StrictMode } from '../../core/strict/strict-mode.ts';
 import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.ts';
 import { describeError } from '../../core/errors.ts';
@@ -261,7 +260,7 @@ export class Serving {
 
   /** Runs `start`, and then starts the routes. The connectors that it starts serve no client until then, if routes are declared. */
   async startWithRoutes(start: () => Promise<void>): Promise<void> {
-    const started = deferred<undefined>();
+    const started = Promise.withResolvers<undefined>();
     if (this.#parts.config.routes.length > 0) this.#routesStarted = started.promise;
     try {
       await start();

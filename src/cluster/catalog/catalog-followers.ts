@@ -1,5 +1,4 @@
 import type { Clock } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { within } from '../../base/within.ts';
@@ -98,7 +97,7 @@ class FollowerConnection {
   readonly #parts: CatalogFollowersParts;
   /** The numbers of the batches that were sent and not yet applied, oldest first. See `LeaseHolders.batch`. */
   readonly #unapplied: number[] = [];
-  readonly #gone: Deferred<void> = deferred();
+  readonly #gone: PromiseWithResolvers<void> = Promise.withResolvers();
   /**
    * The changes that are made while the first batch is being sent, and that are appended to it. Undefined once that batch is
    * encoded.

@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { IdSource } from '../../base/ids.ts';
 import type { DeletionHold } from '../../core/ports/deletion-holds.ts';
 import type { CatalogAccess } from './catalog-access.ts';
@@ -25,7 +24,7 @@ interface HeldNamesParts {
 
 interface Hold {
   readonly names: readonly string[];
-  readonly ended: Deferred<void>;
+  readonly ended: PromiseWithResolvers<void>;
   timer: Timer;
 }
 
@@ -97,7 +96,11 @@ export class HeldNames {
   }
 
   #add(key: string, names: readonly string[]): void {
-    const hold: Hold = { names, ended: deferred(), timer: this.#releaseAfter(HOLD_LIMITS.ageMs, key) };
+    const hold: Hold = {
+      names,
+      ended: Promise.withResolvers(),
+      timer: this.#releaseAfter(HOLD_LIMITS.ageMs, key),
+    };
     this.#byKey.set(key, hold);
     for (const name of names) this.#byName.set(name, [...(this.#byName.get(name) ?? []), hold]);
   }

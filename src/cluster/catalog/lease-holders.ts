@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Change, RegistryView } from '../../core/registry/types.ts';
 import type { Coordinator, MemberAbout } from '../contract.ts';
@@ -39,7 +38,7 @@ interface Holder {
 interface Waiter {
   readonly batch: number;
   readonly sincePoll: number;
-  readonly done: Deferred<void>;
+  readonly done: PromiseWithResolvers<void>;
 }
 
 /**
@@ -103,7 +102,7 @@ export class LeaseHolders {
     if (this.#isClosed) return Promise.reject(unconfirmed());
     const last = this.#waiters.at(-1);
     if (last?.batch === this.batch) return last.done.promise;
-    const done: Deferred<void> = deferred();
+    const done: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#waiters.push({ batch: this.batch, sincePoll: this.#polls, done });
     this.#pollLater();
     return done.promise;

@@ -1,13 +1,15 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { UnconfirmedKeys } from './unconfirmed-keys.ts';
 
 function open() {
   const clock = new ManualClock();
-  const questions: Deferred<undefined>[] = [];
-  const keys = new UnconfirmedKeys(clock, () => questions[questions.push(deferred()) - 1]!.promise);
+  const questions: PromiseWithResolvers<undefined>[] = [];
+  const keys = new UnconfirmedKeys(
+    clock,
+    () => questions[questions.push(Promise.withResolvers()) - 1]!.promise,
+  );
   return { clock, questions, keys };
 }
 

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { within } from '../../base/within.ts';
 import type { Bus, Coordinator, MemberAbout } from '../contract.ts';
@@ -29,7 +28,7 @@ export interface GuardParts {
 /** Compares this node's clock with the others', and decides its message time, whether it may lead, and whether anything expires (docs/adr/0074). */
 export class ClockGuard {
   readonly clock: MessageClock;
-  readonly #voted: Deferred<void> = deferred();
+  readonly #voted: PromiseWithResolvers<void> = Promise.withResolvers();
   #samples: ClockSamples | undefined;
   #problem: 'clock-wrong' | 'clock-no-majority' | undefined;
   /** This machine's clock minus the others'. */

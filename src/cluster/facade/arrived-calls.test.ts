@@ -10,7 +10,6 @@ import { batchOf, createBatchLog } from '../../../test/support/core/batches.ts';
 import { createWindow, lease, RULES, sharingFormat } from '../../../test/support/core/windows.ts';
 import { runClockFast } from '../../../test/support/harness/turns.ts';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { channelName, type ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { OwnBroker } from '../../core/own-broker.ts';
@@ -197,7 +196,7 @@ it('accepts an acknowledgement after the deadline while an extension waits on an
   const { gateway, leader, other, pass } = await start();
   const { token } = await hold(gateway, 'jobs', 'message');
   await pass(LEASE_MS - 1_000);
-  const waited = deferred<undefined>();
+  const waited = Promise.withResolvers<undefined>();
   const extension = gateway.node.placement.leaseCalls.run(token.channel, async () => {
     await waited.promise;
     await gateway.broker.settle({ tokens: [token], settlement: { kind: 'extend', leaseMs: LEASE_MS } });
@@ -262,7 +261,7 @@ describe('an acquire of a locked group', () => {
   /** The holder's node has a call on the lock that it has yet to pass on. It makes `call` when the leader has met the acquire. */
   async function acquireBefore(world: World, call: () => Promise<unknown>, signal?: AbortSignal) {
     const { cluster, gateway, leader, other } = world;
-    const passedOn = deferred<undefined>();
+    const passedOn = Promise.withResolvers<undefined>();
     void gateway.node.placement.leaseCalls.run(channel, () => passedOn.promise.then(call));
     const arrived = vi.spyOn(leader.node.own.get(1)!.broker.groupLocks, 'acquire');
     const acquired = other.broker.groupLocks.acquire({ ...request, signal });
@@ -291,7 +290,7 @@ describe('an acquire of a locked group', () => {
     const { gateway, pass } = world;
     const { token } = await hold(gateway, channel, 'lock');
     await gateway.broker.settle({ tokens: [token], settlement: ACK });
-    const answered = deferred<undefined>();
+    const answered = Promise.withResolvers<undefined>();
     void gateway.node.placement.leaseCalls.run(channel, () => answered.promise);
     await pass(LEASE_MS);
     const { acquired, passOn } = await acquireBefore(world, async () => answered.resolve(undefined));
@@ -355,7 +354,7 @@ describe('a lease that is due', () => {
       const { runs } = (await leader.broker.batches.describeWindow({ ...held.window, withRuns: true }))!;
       return runs.some(({ state }) => state === 'leased');
     };
-    const unsent = deferred<undefined>();
+    const unsent = Promise.withResolvers<undefined>();
     gateway.node.placement.leaseCalls.deferExpiry(log, unsent.promise);
     await pass(RULES.leaseMs);
     await pass(RULES.leaseMs);

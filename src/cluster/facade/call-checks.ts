@@ -1,5 +1,4 @@
 import { ByteReader, ByteWriter } from '../../base/bytes.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Leadership } from '../../core/ports/leadership.ts';
@@ -48,7 +47,7 @@ export class CallChecks {
     while (!leadership.held && !signal.aborted) await pause(clock, POLL_MS);
     const others = coordinator.members().filter((one) => announces(one, SERVICE));
     const awaited = new Set([coordinator.self.id, ...others.map(({ id }) => id)]);
-    let woken = deferred<undefined>();
+    let woken = Promise.withResolvers<undefined>();
     for (const id of awaited)
       void this.#ask(id, partition, () => awaited.has(id)).then(() => {
         if (awaited.delete(id) && awaited.size === 0) woken.resolve(undefined);
@@ -58,7 +57,7 @@ export class CallChecks {
       const timer = clock.after(POLL_MS, () => woken.resolve(undefined));
       await woken.promise;
       timer.cancel();
-      woken = deferred();
+      woken = Promise.withResolvers();
       if (!leadership.held) continue;
       leftMs -= POLL_MS;
       for (const id of awaited) if (!isMember(id)) awaited.delete(id);

@@ -1,6 +1,5 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster, WAIT_MS, type MemoryNode } from '../../../test/support/cluster/memory-cluster.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { ConsumeRequest, Delivery, QueueSettings } from '../../core/queue-types.ts';
 import { OwnPartition } from '../partitions/own-partition.ts';
@@ -318,7 +317,7 @@ describe('the leader requeues, without counting the delivery,', () => {
     await has('a');
     const partition = leader.node.own.get(1)!;
     const settle = partition.settle.bind(partition);
-    const doubt = deferred<undefined>();
+    const doubt = Promise.withResolvers<undefined>();
     vi.spyOn(partition, 'settle').mockImplementation((request) => doubt.promise.then(() => settle(request)));
     const resumed = vi.spyOn(ServedConsumer.prototype, 'resume');
     onTestFinished(() => resumed.mockRestore());
@@ -377,7 +376,7 @@ it("ends a consumer whose lost message comes again before the claim's answer doe
   const { consumer, got, ends, has } = consume(gateway, { credit: 1 });
   await has('a');
   await other.broker.settle({ tokens: got, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
-  const cameAgain = deferred<undefined>();
+  const cameAgain = Promise.withResolvers<undefined>();
   const reclaim = Reflect.get(OwnPartition.prototype, 'reclaim');
   const claims = vi.spyOn(OwnPartition.prototype, 'reclaim').mockImplementation(function (
     this: OwnPartition,

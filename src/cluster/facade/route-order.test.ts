@@ -1,6 +1,5 @@
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { LocalBus } from '../../../test/support/cluster/local-bus.ts';
@@ -13,7 +12,10 @@ import { Routes } from './route.ts';
 
 function setUp() {
   const partition = (): OwnPartition =>
-    ({ ended: deferred<undefined>().promise, leadership: { epoch: 1 } }) as unknown as OwnPartition;
+    ({
+      ended: Promise.withResolvers<undefined>().promise,
+      leadership: { epoch: 1 },
+    }) as unknown as OwnPartition;
   const [former, next] = [partition(), partition()];
   const now: { leader: OwnPartition | undefined } = { leader: former };
   const clock = new ManualClock();
@@ -33,7 +35,7 @@ function setUp() {
 
 it('retries calls in their original order, whatever the order in which the former leader refused them', async () => {
   const { former, next, now, routes } = setUp();
-  const refusals = [deferred<undefined>(), deferred<undefined>()];
+  const refusals = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
   const made: number[] = [];
   const call = (i: number): Promise<unknown> =>
     routes.run<unknown>(1, async (at) => (at === former ? refusals[i]?.promise : made.push(i)));
@@ -51,7 +53,7 @@ it('retries calls in their original order, whatever the order in which the forme
 
 it('does not count a long poll as a wait for a leader', async () => {
   const { former, next, now, clock, routes } = setUp();
-  const poll = deferred<undefined>();
+  const poll = Promise.withResolvers<undefined>();
   now.leader = undefined;
   const answer = routes.run<unknown>(1, async (at) => (at === former ? poll.promise : 'answered'));
   now.leader = former;

@@ -1,5 +1,4 @@
 import type { ByteWriter } from '../../base/bytes.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { WriterPool } from '../../base/writer-pool.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { BusStream } from '../contract.ts';
@@ -38,7 +37,7 @@ export class NatsBusStream implements BusStream {
   #held = 0;
   /** Bytes that were read but not yet returned to the writer as credit. */
   #unreturnedCredit = 0;
-  #reader: Deferred<Uint8Array | undefined> | undefined;
+  #reader: PromiseWithResolvers<Uint8Array | undefined> | undefined;
   #creditWaiters: (() => void)[] = [];
   #endedHere = false;
   #endedThere = false;
@@ -83,7 +82,7 @@ export class NatsBusStream implements BusStream {
     if (this.#endedThere) return undefined;
     if (this.#reader !== undefined)
       throw new BrokerError('precondition', 'The stream between nodes already has a reader');
-    this.#reader = deferred();
+    this.#reader = Promise.withResolvers();
     return this.#reader.promise;
   }
 

@@ -1,6 +1,5 @@
 import type { KvWatchEntry } from '@nats-io/kv';
 import type { Clock, Timer } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { within } from '../../base/within.ts';
 import { BrokerError } from '../../core/errors.ts';
@@ -66,7 +65,7 @@ export interface BucketAccess {
 export async function openNatsCoordinator(options: NatsCoordinatorOptions): Promise<Coordinator> {
   const { nc } = options;
   const bucket = await openBucket(options);
-  const firstWatch = deferred<unknown>();
+  const firstWatch = Promise.withResolvers<unknown>();
   const kv: LeaseBucket = {
     get: bucket.get.bind(bucket),
     create: bucket.create.bind(bucket),
@@ -124,7 +123,7 @@ class NatsCoordinator implements Coordinator {
   readonly #rejoining: Rejoining;
   readonly #heartbeatWatchers = new Set<HeartbeatWatcher>();
   /** Resolves when the first watch has delivered all that the bucket had. */
-  readonly #loaded = deferred<undefined>();
+  readonly #loaded = Promise.withResolvers<undefined>();
   #isLoaded = false;
   #timer: Timer | undefined;
   #ticking: Promise<void> = Promise.resolve();

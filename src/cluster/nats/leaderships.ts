@@ -1,5 +1,4 @@
 import type { KvEntry } from '@nats-io/kv';
-import { deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { AcquiredLeadership } from '../contract.ts';
@@ -173,7 +172,7 @@ export class Leaderships {
 
   #hold(name: string, stored: Stored): AcquiredLeadership {
     const { lease, log } = this.#parts;
-    const lost = deferred<string>();
+    const lost = Promise.withResolvers<string>();
     const state: { isOver: boolean; releasing?: Promise<void> } = { isOver: false };
     const lose = (reason: string): void => {
       // This node's own release also arrives as a watch update, and must not be reported as a loss.

@@ -1,5 +1,4 @@
 import type { Clock, Timer } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { MemberAbout } from '../contract.ts';
 import { isConflict, memberKey, heartbeatOf, writeAt, type LeaseBucket } from './bucket.ts';
 import type { Reach } from './isolation.ts';
@@ -314,7 +313,7 @@ export class OwnLease {
    */
   async #ping(): Promise<void> {
     const { server, times, clock, monotonicMs } = this.#parts;
-    const silent = deferred<'silent'>();
+    const silent = Promise.withResolvers<'silent'>();
     // The second timer lets the event loop read an answer that arrived while this process was busy.
     const timer = clock.after(times.beatMs, () => clock.after(1, () => silent.resolve('silent')));
     try {

@@ -1,5 +1,4 @@
 import { hostname } from 'node:os';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { within } from '../../base/within.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
@@ -58,12 +57,12 @@ export class ControllerElection {
   readonly #isGateway: boolean;
   readonly #mayLead: () => boolean;
   readonly #isChecked: () => boolean;
-  readonly #leading = deferred<Opened>();
-  readonly #failed = deferred<never>();
-  readonly #lost = deferred<string>();
-  readonly #resigned: Deferred<void> = deferred();
-  readonly #closed: Deferred<void> = deferred();
-  #wake: Deferred<void> = deferred();
+  readonly #leading = Promise.withResolvers<Opened>();
+  readonly #failed = Promise.withResolvers<never>();
+  readonly #lost = Promise.withResolvers<string>();
+  readonly #resigned: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly #closed: PromiseWithResolvers<void> = Promise.withResolvers();
+  #wake: PromiseWithResolvers<void> = Promise.withResolvers();
   #parts: ElectionParts | undefined;
   #replica: PartitionReplica<Service> | undefined;
   #running = Promise.resolve();
@@ -178,7 +177,7 @@ export class ControllerElection {
     let standingBy: Promise<void> | undefined;
     try {
       while (!this.#isCancelled && !this.#hasLed) {
-        this.#wake = deferred();
+        this.#wake = Promise.withResolvers();
         if (!this.#isGateway) await this.#campaign(parts);
         if (this.leadership === undefined && !(this.#isCancelled as boolean))
           await (standingBy ??= parts.startStandby?.());

@@ -1,5 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
-
 export interface ExpiryRoundsParts {
   /** Resolves when every node has the answers to its calls on this partition's leases. The signal fires when the leadership ends. */
   readonly awaitNodes: (signal: AbortSignal) => Promise<void>;
@@ -14,7 +12,7 @@ export class ExpiryRounds {
   readonly #closed = new AbortController();
   /** Each ends one call of `awaitNext`. */
   readonly #waiting = new Set<() => void>();
-  #next: Deferred<void> | undefined;
+  #next: PromiseWithResolvers<void> | undefined;
   /** The first round waits for the take-over, because the nodes' claims may settle or extend leases. */
   #mayBegin = false;
 
@@ -24,7 +22,7 @@ export class ExpiryRounds {
 
   /** See `BrokerOptions.arrivedCallsAnswered`. */
   next(): Promise<void> {
-    const { promise } = (this.#next ??= deferred());
+    const { promise } = (this.#next ??= Promise.withResolvers());
     if (this.#mayBegin) void this.#run();
     return promise;
   }

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { nextTurn } from '../../base/turn.ts';
 import type { BatchLogs } from '../../core/batch-types.ts';
@@ -84,7 +83,7 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
   readonly #waitingConsumers = new Set<queues.ConsumeRequest>();
   /** Each consumer, with the callback that tells it that this node has stopped serving the partition. */
   readonly #consumers = new Map<queues.Consumer, (wasActive: boolean) => void>();
-  readonly #ended: Deferred<void> = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
   #hasEnded = false;
 
   constructor(opened: Opened, parts: OwnPartitionParts) {

@@ -1,5 +1,4 @@
 import type { Clock } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { within } from '../../base/within.ts';
 import type { OpenBroker } from '../../core/broker.ts';
@@ -79,9 +78,9 @@ export class PartitionReplica<S extends Service> {
   /** Resolves when the journal is closed, the leadership is released, and a new replica may be started. Never rejects. */
   readonly done: Promise<void>;
   readonly #parts: ReplicaParts<S>;
-  readonly #epoch = deferred<number>();
-  readonly #handOverAsked: Deferred<void> = deferred();
-  readonly #stopAsked: Deferred<void> = deferred();
+  readonly #epoch = Promise.withResolvers<number>();
+  readonly #handOverAsked: PromiseWithResolvers<void> = Promise.withResolvers();
+  readonly #stopAsked: PromiseWithResolvers<void> = Promise.withResolvers();
   #acquiring: Promise<void> | undefined;
   #serviceEnded: void | Promise<void> = undefined;
   #hasSuccessor = false;

@@ -1,5 +1,4 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { NumberMap } from '../../base/number-map.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
@@ -20,7 +19,7 @@ export type AnswerReader<T> = (r: ByteReader, reading: Reading) => T;
 
 interface Call {
   readonly read: AnswerReader<unknown>;
-  readonly done: Deferred<unknown>;
+  readonly done: PromiseWithResolvers<unknown>;
 }
 
 /** Receives the events that the partition's leader sends to one consumer. */
@@ -49,8 +48,8 @@ export class Attachment implements SessionListener, Reading {
   received: number;
   readonly out: SessionWriter;
   readonly consumers = new Map<number, ConsumerListener>();
-  readonly attached = deferred<undefined>();
-  readonly ended = deferred<undefined>();
+  readonly attached = Promise.withResolvers<undefined>();
+  readonly ended = Promise.withResolvers<undefined>();
   readonly #log: Log;
   readonly #calls = new NumberMap<Call>();
   #lastId = UNANSWERED;
@@ -91,7 +90,7 @@ export class Attachment implements SessionListener, Reading {
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
     }
-    const done = deferred<unknown>();
+    const done = Promise.withResolvers<unknown>();
     this.#calls.set(id, { read, done });
     return done.promise as Promise<T>;
   }

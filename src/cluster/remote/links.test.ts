@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { LinkedWorld, quiet, type LinkedNode } from '../../../test/support/cluster/linked-nodes.ts';
-import { deferred } from '../../base/deferred.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { NotHere } from '../partitions/partition.ts';
 import type { LinkLimits } from './limits.ts';
@@ -159,7 +158,7 @@ describe('the limits of a link', () => {
 describe('closing links', () => {
   it('send the answers that are ready, and distinguish unread calls from those that may have run', async () => {
     const { a, b, call } = pair();
-    const answer = deferred<Uint8Array>();
+    const answer = Promise.withResolvers<Uint8Array>();
     b.links.serve('slow', () => answer.promise);
     serveWaits(b);
     const [ready, seen] = [call('slow'), failureOf(call('wait'))];

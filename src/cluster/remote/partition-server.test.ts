@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { attachedPair, quiet } from '../../../test/support/cluster/linked-nodes.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { BrokerError } from '../../core/errors.ts';
 import type { ConsumeRequest, Delivery, DispatchMode } from '../../core/queue-types.ts';
@@ -176,7 +175,7 @@ describe('an aborted receive from another node', () => {
 describe('a partition whose leadership ends', () => {
   it('answers the calls that it has run, and rejects all later ones in order', async () => {
     const { remote, local, caller } = await start();
-    const slow = deferred<undefined>();
+    const slow = Promise.withResolvers<undefined>();
     local.acceptOutboxMessages = () => slow.promise;
     const made = remote.acceptOutboxMessages(Buffer.from('x'));
     const { cancels } = consume(remote);
@@ -305,7 +304,7 @@ describe('a link that breaks', () => {
     const { remote, local, caller, fill, stats } = await start();
     await fill(['a']);
     const acks = await take(remote, 1, endless);
-    const disk = deferred<undefined>();
+    const disk = Promise.withResolvers<undefined>();
     local.send = (messages, options) => disk.promise.then(() => local.broker.send(messages, options));
     const sent = failureOf(remote.send([], { acks }));
     await quiet();

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { LogEvent, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
 import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../core/queue-types.ts';
@@ -35,7 +34,7 @@ export function receive(attachment: Attachment, request: ReceiveRequest): Promis
   );
   if (signal === undefined || attachment.isEnded) return answer;
   const id = attachment.lastId;
-  const done = deferred<readonly Delivery[]>();
+  const done = Promise.withResolvers<readonly Delivery[]>();
   // Resolve at once, so that a caller that aborts does not wait for an unresponsive leader.
   const onAbort = (): void => {
     if (isAnswered) return;
@@ -115,7 +114,7 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
 export class RemoteSubscription implements LogSubscription {
   readonly #attachment: Attachment;
   readonly #id: number;
-  #reader: Deferred<readonly LogEvent[]> | undefined;
+  #reader: PromiseWithResolvers<readonly LogEvent[]> | undefined;
   #isClosed = false;
 
   constructor(attachment: Attachment, request: SubscribeRequest) {
@@ -131,7 +130,7 @@ export class RemoteSubscription implements LogSubscription {
         'precondition',
         'The subscription is already being read; it allows one reader at a time',
       );
-    const reader = (this.#reader = deferred());
+    const reader = (this.#reader = Promise.withResolvers());
     const answer = this.#attachment.call(
       Ask.next,
       (w) => {

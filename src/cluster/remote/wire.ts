@@ -1,5 +1,4 @@
 import { ByteReader, type ByteWriter } from '../../base/bytes.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { WriterPool } from '../../base/writer-pool.ts';
 import { BrokerError, TooLarge } from '../../core/errors.ts';
 import type { BusStream } from '../contract.ts';
@@ -47,7 +46,7 @@ export class Wire {
   #isWriting = false;
   #isOver = false;
   #congestionWaiters: (() => void)[] = [];
-  #emptied: Deferred<void> | undefined;
+  #emptied: PromiseWithResolvers<void> | undefined;
   /** The buffer for a large frame whose remaining parts have not arrived yet. */
   #large: Buffer | undefined;
   #largeAt = 0;
@@ -113,7 +112,7 @@ export class Wire {
   /** Resolves when the send buffer is empty or the stream has ended. */
   emptied(): Promise<void> {
     if (this.#isOver || this.#waitingBytes === 0) return Promise.resolve();
-    return (this.#emptied ??= deferred()).promise;
+    return (this.#emptied ??= Promise.withResolvers()).promise;
   }
 
   /** Ends the stream after the chunks that it has already accepted. */

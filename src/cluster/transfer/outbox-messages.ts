@@ -1,5 +1,4 @@
 import type { Clock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import { openBroker, type OpenBroker } from '../../core/broker.ts';
 import { isInternal, type ChannelName } from '../../core/channel-name.ts';
@@ -90,7 +89,7 @@ export async function deliverOutboxMessages(
 }
 
 async function reconcile(parts: Omit<ReconcilerParts, 'onLogReconciled' | 'onRoundEnd'>): Promise<void> {
-  const round = deferred<unknown>();
+  const round = Promise.withResolvers<unknown>();
   const reconciler = new Reconciler({
     ...parts,
     onLogReconciled: () => undefined,
@@ -106,7 +105,7 @@ class OutboxPort {
   readonly brokers: OpenBroker[] = [];
   readonly #catalog: Catalog;
   /** Resolves with true when delivery may start, or with false if it never will. */
-  readonly #mayDeliver = deferred<boolean>();
+  readonly #mayDeliver = Promise.withResolvers<boolean>();
   #inFlight = 0;
   #deliveries = 0;
   #failure: BrokerError | undefined;

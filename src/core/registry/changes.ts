@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { nextTurn } from '../../base/turn.ts';
 import type { CoreContext } from '../core-context.ts';
 import { BrokerError, shuttingDown } from '../errors.ts';
@@ -58,7 +57,7 @@ export class Changes {
   readonly #waiting: Waiting[] = [];
   #beginsSoon = false;
   /** No round begins while this is set. */
-  #pause: Deferred<undefined> | undefined;
+  #pause: PromiseWithResolvers<undefined> | undefined;
   /** Batches written and not yet durable. */
   pending = 0;
 
@@ -85,7 +84,7 @@ export class Changes {
    * rounds otherwise follow each other without a gap for a checkpoint. Undefined if nothing is pending.
    */
   pause(): Promise<void> | undefined {
-    return this.pending === 0 ? undefined : (this.#pause ??= deferred()).promise;
+    return this.pending === 0 ? undefined : (this.#pause ??= Promise.withResolvers()).promise;
   }
 
   /**
@@ -107,7 +106,7 @@ export class Changes {
   }
 
   #holdForOneTurn(): void {
-    (this.#pause ??= deferred()).resolve(undefined);
+    (this.#pause ??= Promise.withResolvers()).resolve(undefined);
     void nextTurn().then(() => {
       this.#pause = undefined;
       this.#beginSoon();

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { finish, turn } from '../../../test/support/harness/finish.ts';
 import { randomFrom, type Random } from '../../../test/support/harness/random.ts';
@@ -130,7 +129,7 @@ describe('checkpoints in a stream', () => {
     await rig.write(await rig.leader(1), 100);
     const connection = rig.connect();
     const subjects = connection.subjects.bind(connection);
-    const [paused, resumed] = [deferred<undefined>(), deferred<undefined>()];
+    const [paused, resumed] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     connection.subjects = async () => {
       paused.resolve(undefined);
       await resumed.promise;

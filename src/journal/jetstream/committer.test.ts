@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { finish, turn } from '../../../test/support/harness/finish.ts';
 import { ManualClock, SystemClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { Arenas } from '../recent/arenas.ts';
 import { RecentBytes } from '../recent/recent-bytes.ts';
@@ -171,7 +170,7 @@ describe('a leader', () => {
       next: () => Promise.resolve(sent),
       sample: () => Promise.resolve({ seq: 2, subject: names.fencingRecord, payload: record }),
     };
-    const end = deferred<string>();
+    const end = Promise.withResolvers<string>();
     const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };
     committerOf(stream as FencedStream, { clock, ...calls }).send(batchOf(0, GroupKind.entries));
     expect(await finish(clock, end.promise)).toBe('fenced');
@@ -187,7 +186,7 @@ describe('a leader that was paused for a long time', () => {
       lastSeq: () => Promise.resolve(3),
       next: () => Promise.resolve(stored),
     };
-    const end = deferred<string>();
+    const end = Promise.withResolvers<string>();
     const calls = { stored: () => end.resolve('stored'), fenced: () => end.resolve('fenced') };
     committerOf(stream as FencedStream, { clock, ...calls }).send(batchOf(0, GroupKind.entries));
     expect(await finish(clock, end.promise)).toBe('fenced');
@@ -202,7 +201,7 @@ describe("a leader whose fencing record is missing on the stream's leader", () =
         Promise.reject(new PublishError(subject === names.fencingRecord ? 'conflict' : 'full', '')),
       last: () => Promise.resolve(undefined),
     };
-    const reason = deferred<string>();
+    const reason = Promise.withResolvers<string>();
     const committer = committerOf(stream as FencedStream, { clock, fenced: reason.resolve });
     committer.send(batchOf(0, GroupKind.entries));
     expect(await finish(clock, reason.promise)).toMatch(/does not have this node's fencing record/);
@@ -221,7 +220,10 @@ it('reports an unknown outcome for the entries in flight when the journal closes
     nextExtent: 0,
     logEnd: 0,
   });
-  const committer = committerOf({ ...silentStream(), publish: () => deferred<number>().promise }, { clock });
+  const committer = committerOf(
+    { ...silentStream(), publish: () => Promise.withResolvers<number>().promise },
+    { clock },
+  );
   const losses: unknown[] = [];
   writer.start(
     { committed: () => undefined, lost: (from, { errorCode }) => void losses.push([from, errorCode]) },
@@ -243,7 +245,10 @@ it.each([
   const recent = new RecentBytes(0, arenas);
   const sizes = { extentBytes: EXTENT_BYTES, payloadBytesMax: 1 << 20 };
   const writer = new Writer({ recent, arenas, clock, ...sizes, nextExtent: 0, logEnd: 0 });
-  const committer = committerOf({ ...silentStream(), publish: () => deferred<number>().promise }, { clock });
+  const committer = committerOf(
+    { ...silentStream(), publish: () => Promise.withResolvers<number>().promise },
+    { clock },
+  );
   writer.start({ committed: () => undefined, lost: () => undefined, mayDelay: () => mayDelay }, committer);
   writer.append(new Uint8Array(100), false);
   for (let ms = 1; ms < delayMs; ms++) clock.advance(1);

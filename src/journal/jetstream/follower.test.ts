@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { ENTRY_HEADER_BYTES, type Journal } from '../../core/ports/journal.ts';
 import { finish, turn } from '../../../test/support/harness/finish.ts';
@@ -102,7 +101,7 @@ const numbered = (from: number, to: number): string[] =>
 it('stops a follower at an entry that it cannot apply, instead of skipping the entry', async () => {
   const rig = new Rig();
   const { journal } = await rig.lead(1);
-  const follower = await rig.finish(rig.open(deferred<number>().promise).journal);
+  const follower = await rig.finish(rig.open(Promise.withResolvers<number>().promise).journal);
   let failure: unknown;
   follower
     .replay(0, (_position, payload) => {
@@ -190,7 +189,7 @@ describe('a follower of the journal', () => {
     const rig = new Rig();
     const { journal: leader, sever } = await rig.lead(1);
     await rig.append(leader, numbered(0, 10));
-    const leaderEpoch = deferred<number>();
+    const leaderEpoch = Promise.withResolvers<number>();
     const follower = rig.open(leaderEpoch.promise);
     const journal = await rig.finish(follower.journal);
     rig.followers.push(journal);
@@ -286,7 +285,7 @@ describe('a follower whose NATS server lacks the only fencing record', () => {
     vi.spyOn(SimulatedConnection.prototype, 'mayDiffer', 'get').mockReturnValue(true);
     vi.spyOn(SimulatedConnection.prototype, 'last').mockResolvedValue(undefined);
     const opened = vi.fn();
-    const opening = rig.open(deferred<number>().promise).journal;
+    const opening = rig.open(Promise.withResolvers<number>().promise).journal;
     void opening.then(opened);
     await rig.pass(5_000);
     expect(opened).toHaveBeenCalledOnce();

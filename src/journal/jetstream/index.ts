@@ -1,6 +1,5 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Journal } from '../../core/ports/journal.ts';
 import { JournalCache } from './cache.ts';
 import { readGroup } from './group.ts';
@@ -81,7 +80,7 @@ export async function openJetStreamJournal(options: JetStreamJournalOptions): Pr
   if (header === undefined) return openAsLeader(options, await leaderEpoch);
   // A follower that is closed must not write its fencing record later, because that would fence the next journal that
   // this node opens.
-  const closed = deferred<never>();
+  const closed = Promise.withResolvers<never>();
   const lifecycle = { isOver: false };
   const takenOver = Promise.race([leaderEpoch, closed.promise]).then((epoch) =>
     writeFencingRecord(options, epoch, lifecycle),

@@ -2,7 +2,6 @@
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type NatsConnection, type RequestOptions } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { supports } from './compat/index.ts';
 import type { ReplicaProbes } from './damage-watch.ts';
 import { unlessOverdue } from './hedging.ts';
@@ -77,7 +76,7 @@ export function replicaProbes(parts: ProbeParts): ReplicaProbes {
 async function findByTrace(parts: ProbeParts, seq: number): Promise<string | undefined> {
   const { nc, subject, clock } = parts;
   const traceDestination = createInbox(subject.replace(/\..*/, '.bus.trace'));
-  const lastServer = deferred<string>();
+  const lastServer = Promise.withResolvers<string>();
   const reports = nc.subscribe(traceDestination);
   const readReports = async (): Promise<void> => {
     for await (const report of reports) {

@@ -3,7 +3,6 @@ import { finish, turn } from '../../../test/support/harness/finish.ts';
 import { sampleBy } from '../../../test/support/simulated/stream.ts';
 import { ProcessClock, SimulatedTime } from '../../../test/support/simulated/time.ts';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { GROUP_HEADER_BYTES, GroupKind, stampGroup } from './group.ts';
 import { LogReader } from './log-reader.ts';
@@ -46,7 +45,7 @@ async function endOf(
     sample: sampleBy(get),
     lastSeq: () => Promise.resolve(stored.length),
   };
-  const own = deferred<FencingRecord>();
+  const own = Promise.withResolvers<FencingRecord>();
   const takeOver = (): void => own.resolve({ leaderEpoch: 1, epoch: stored.length, payload: ownRecord });
   if (!follows) takeOver();
   const reader = new LogReader(undefined, () => undefined);
@@ -116,7 +115,7 @@ describe('a follower of an idle journal', () => {
     const reader = new LogReader(undefined, () => undefined);
     const parts = {
       stream: stream as unknown as FencedStream,
-      takenOver: deferred<FencingRecord>().promise,
+      takenOver: Promise.withResolvers<FencingRecord>().promise,
       oldestCheckpoint: () => Promise.resolve({ position: 0, seq: 0 }),
       clock: new ProcessClock(time, { wallOffsetMs: 0, rate: 1 }),
       log: silentLog,

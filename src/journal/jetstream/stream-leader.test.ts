@@ -2,7 +2,6 @@ import { PermissionViolationError, type NatsConnection } from '@nats-io/transpor
 import { describe, expect, it, vi } from 'vitest';
 import { passTime } from '../../../test/support/harness/finish.ts';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { keepLeaderPlaced } from './placement.ts';
 import { StreamLeader } from './stream-leader.ts';
 
@@ -57,7 +56,7 @@ describe("a stream's NATS leader", () => {
 
   it('moves between two publishes', async () => {
     const { stream, stepDowns, leader, pass } = rig();
-    const answer = deferred<number>();
+    const answer = Promise.withResolvers<number>();
     void leader.publish(() => answer.promise);
     void leader.place();
     await pass(10);

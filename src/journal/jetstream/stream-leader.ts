@@ -2,7 +2,6 @@
 import type { StreamInfo } from '@nats-io/jetstream';
 import { PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.ts';
-import { deferred, type Deferred } from '../../base/deferred.ts';
 import { realSleep, within } from '../../base/within.ts';
 import { supports } from './compat/index.ts';
 import { isCaughtUp } from './nats-replicas.ts';
@@ -89,7 +88,7 @@ export class StreamLeader {
     const state = await serverStateIn(nc, name);
     if (state === 'leads' || state === 'absent') return 'settled';
     if (state !== 'current') return 'later';
-    const moved: Deferred<void> = deferred();
+    const moved: PromiseWithResolvers<void> = Promise.withResolvers();
     this.#moving = moved.promise;
     try {
       await this.#moveTo(server);

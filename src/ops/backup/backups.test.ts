@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { MemoryNodes } from '../../../test/support/cluster/memory-nodes.ts';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { SystemIds } from '../../base/ids.ts';
 import { silentLog } from '../../base/log.ts';
 import { nextTurn } from '../../base/turn.ts';
@@ -30,7 +29,7 @@ async function twoNodes(beforeTake: () => Promise<void>, ledByOther = 1) {
 
 describe("a cluster's backup", () => {
   it('confirms nothing after a snapshot until every partition has taken its own', async () => {
-    const [asked, allowed] = [deferred<undefined>(), deferred<undefined>()];
+    const [asked, allowed] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     const { backups, broker } = await twoNodes(() => {
       asked.resolve(undefined);
       return allowed.promise;

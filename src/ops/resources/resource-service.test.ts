@@ -1,6 +1,5 @@
 import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
@@ -10,7 +9,7 @@ import type { ResourceServiceParts } from './types.ts';
 /** A read on a node that does not lead the controller, five seconds after it began. It fails if it runs on that node. */
 async function slowRead() {
   const clock = new ManualClock();
-  const leader = deferred<Uint8Array>();
+  const leader = Promise.withResolvers<Uint8Array>();
   const call = vi.fn<Placement['call']>(() => leader.promise);
   const service = new ResourceService({
     clock,

@@ -9,7 +9,6 @@ import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.ts';
 import type { RunningRoutes, Tally } from './running-routes.ts';
 import type { BodyBudget } from '../../base/body-budget.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
-import { deferred } from '../../base/deferred.ts';
 import { ON_CONTROLLER } from '../../core/ports/placement.ts';
 import { ROUTES, ROUTES_DECLARED } from '../services.ts';
 import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.ts';
@@ -28,7 +27,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   readonly #declared: readonly RouteDefinition[];
   readonly #applyDeclarations: ApplyDeclarations;
   readonly #tallies = new Map<string, Tally>();
-  readonly #hasDeclared = deferred<undefined>();
+  readonly #hasDeclared = Promise.withResolvers<undefined>();
   #bus: NodeBus = SINGLE_NODE;
   #unwatch: readonly (() => void)[] = [];
   /** Resolves when the routes of earlier parts have stopped. */

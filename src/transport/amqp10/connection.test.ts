@@ -5,7 +5,6 @@ import {
   frameBytes,
   type WireOptions,
 } from '../../../test/support/protocol-helpers/amqp10-wire.ts';
-import { deferred } from '../../base/deferred.ts';
 import { ACCEPTED, RELEASED, stateValue } from './delivery-state.ts';
 import type { Dialect, IncomingLink, LinkEnd } from './dialect.ts';
 import { AMQP_HEADER, SASL_HEADER } from './frames/frame-reader.ts';
@@ -56,7 +55,7 @@ describe('the handshake', () => {
   );
 
   it('reads nothing that was sent ahead until the login has succeeded', async () => {
-    const verdict = deferred<boolean>();
+    const verdict = Promise.withResolvers<boolean>();
     const rig = new Rig(
       {},
       { sasl: { mechanisms: ['X'], isRequired: true, authenticate: () => verdict.promise } },

@@ -4,7 +4,6 @@ import { connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import { silentLog } from '../../base/log.ts';
 import { DEFAULT_HTTP_LIMITS } from '../http1/limits.ts';
 import { ApiListener, lazyApp, type ApiListenerOptions } from './listener.ts';
@@ -21,7 +20,7 @@ const OPTIONS: ApiListenerOptions = {
 };
 
 it("refuses unfinished headers after the data ports' timeout", async () => {
-  const served = deferred<Server>();
+  const served = Promise.withResolvers<Server>();
   const listener = new ApiListener(OPTIONS, ({ socket }, response) => {
     served.resolve((socket as Socket & { readonly server: Server }).server);
     response.end();

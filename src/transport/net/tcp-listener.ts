@@ -1,7 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import { realTime, type Clock } from '../../base/clock.ts';
-import { deferred } from '../../base/deferred.ts';
 import type { Log } from '../../base/log.ts';
 import type { MemoryAccount } from '../../base/memory/account.ts';
 import { logRefusal } from '../../base/refusal-log.ts';
@@ -63,7 +62,7 @@ export class TcpListener {
   readonly #peers = new Map<Socket, PeerConnection>();
   readonly #accepted = new WeakMap<Socket, Pick<ClientConnection, 'id' | 'connectedAt'>>();
   /** Resolves when the last connection closes during a drain or a stop. */
-  readonly #idle = deferred<undefined>();
+  readonly #idle = Promise.withResolvers<undefined>();
   #draining = false;
   #outage: OutageMode | undefined;
   acceptedConnections = 0;

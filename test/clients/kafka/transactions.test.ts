@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { deferred } from '../../../src/base/deferred.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 import { BatchService } from '../../../src/core/log/batches/batch-service.ts';
 import { useServer } from '../../support/broker/server.ts';
@@ -214,7 +213,7 @@ describe('with the test API', () => {
   it('aborts a batch that is stored after its transaction has committed', async () => {
     const { wire, add, send, end } = await rawProducer('late', tested());
     await add();
-    const [arrived, released] = [deferred<undefined>(), deferred<undefined>()];
+    const [arrived, released] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     const spy = vi.spyOn(BatchService.prototype, 'append').mockImplementationOnce(async function (
       this: BatchService,
       batch,

@@ -3,7 +3,6 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { ACCEPTED, RELEASED, stateValue } from '../../../src/transport/amqp10/delivery-state.ts';
 import { CODES, Composite, composite } from '../../../src/transport/amqp10/types/composite.ts';
 import { encodeValue } from '../../../src/transport/amqp10/types/encoder.ts';
@@ -465,7 +464,7 @@ describe('a connection', () => {
     const [sender, receiver] = [await peer.sender('q'), await peer.receiver('q')];
     await peer.send(sender, batchOf([text('early'), text('late')]), BATCH);
     const [early, late] = [await peer.receive(receiver), await peer.receive(receiver)];
-    const stored = deferred<{ refused: [] }>();
+    const stored = Promise.withResolvers<{ refused: [] }>();
     const settle = vi.spyOn(LocalBroker.prototype, 'settle').mockReturnValueOnce(stored.promise);
     const beginStop = vi.spyOn(LocalBroker.prototype, 'beginStop');
     onTestFinished(() => void vi.restoreAllMocks());
@@ -489,7 +488,7 @@ describe('a connection', () => {
     const [sender, receiver] = [await peer.sender('q'), await peer.receiver('q')];
     await peer.send(sender, text('held'));
     await peer.receive(receiver);
-    const received = deferred<never>();
+    const received = Promise.withResolvers<never>();
     const receive = vi.spyOn(LocalBroker.prototype, 'receive').mockReturnValueOnce(received.promise);
     onTestFinished(() => receive.mockRestore());
     peer.wire.credit(receiver, 1);

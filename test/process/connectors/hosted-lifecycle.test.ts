@@ -3,7 +3,6 @@ import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { HostedConnector } from '../../../src/connectors/kit/hosting/hosted-connector.ts';
 import { USED_KIND } from '../../../src/connectors/kit/hosting/protocol-use.ts';
 import type {
@@ -70,7 +69,7 @@ describe("a hosted protocol's server", () => {
   });
 
   it('is not asked for anything while it restores, and is stopped once if the broker stops meanwhile', async () => {
-    const restored = deferred<undefined>();
+    const restored = Promise.withResolvers<undefined>();
     const [restore, lead, slowMetrics, stop] = [vi.fn(() => restored.promise), vi.fn(), vi.fn(), vi.fn()];
     alter({ restore, lead, slowMetrics, stop });
     const started = vi.spyOn(HostedConnector.prototype, 'start');

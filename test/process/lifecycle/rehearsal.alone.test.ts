@@ -3,7 +3,6 @@ import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { findProblems } from '../../../src/app/serving/rehearsal.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { NO_DEFINITIONS } from '../../../src/core/recovery/definitions.ts';
 import { GOOD, useSurroundings } from '../../support/broker/bad-configurations.ts';
 
@@ -23,7 +22,7 @@ it('a rehearsal leaves nothing of its scratch broker in memory', { timeout: 120_
   const entry = await rehearse();
   const isCollected = (): boolean => {
     // `deferred` keeps its latest promise until the next call, which a real start makes at once.
-    deferred();
+    Promise.withResolvers();
     collect();
     return entry.deref() === undefined;
   };

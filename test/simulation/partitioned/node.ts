@@ -1,5 +1,4 @@
 import { awaitConnectors } from '../../../src/app/cluster/departure.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { SeededIds } from '../../../src/base/ids.ts';
 import { ClockGuard } from '../../../src/cluster/clocks/clock-guard.ts';
 import { MessageClock } from '../../../src/cluster/clocks/message-clock.ts';
@@ -57,7 +56,7 @@ export class PartitionedProcess extends BaseProcess {
   isRetired = false;
   readonly #world: PartitionedWorld;
   readonly #stopped: Promise<void>;
-  readonly #stopAsked = deferred<undefined>();
+  readonly #stopAsked = Promise.withResolvers<undefined>();
   #election: ControllerElection | undefined;
   #guard: ClockGuard | undefined;
   #connectors: Connectors | undefined;
@@ -114,7 +113,7 @@ export class PartitionedProcess extends BaseProcess {
     const guard = this.#world.wrongClock && new ClockGuard(new MessageClock(clock, clock.monotonicMs));
     this.#guard = guard;
     this.#connectors = undefined;
-    const restart = deferred<string>();
+    const restart = Promise.withResolvers<string>();
     const mayLead = (): boolean => this.#mayLead() && this.#world.outage?.isOn !== true;
     const election = new ControllerElection({ isGateway, mayLead });
     this.#election = election;

@@ -1,5 +1,4 @@
 import { ManualClock } from '../../../src/base/clock.ts';
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import { silentLog, type Log } from '../../../src/base/log.ts';
 import type { Bus, BusStream } from '../../../src/cluster/contract.ts';
 import type { Partition } from '../../../src/cluster/partitions/partition.ts';
@@ -31,7 +30,7 @@ export class LinkedNode {
     child: () => this.log,
   };
   readonly id: string;
-  #held: Deferred<void> | undefined;
+  #held: PromiseWithResolvers<void> | undefined;
 
   constructor(id: string, world: LinkedWorld, limits: Partial<LinkLimits>) {
     this.id = id;
@@ -50,7 +49,7 @@ export class LinkedNode {
 
   /** Blocks this node's writes. Returns a function that unblocks them. */
   hold(): () => void {
-    const held = (this.#held = deferred());
+    const held = (this.#held = Promise.withResolvers());
     return () => {
       this.#held = undefined;
       held.resolve();
@@ -97,7 +96,7 @@ export interface TestPartition extends Partition {
 export async function testPartition(clock: ManualClock): Promise<TestPartition> {
   const broker = await openBroker({ journal: createMemoryJournal({}), clock, log: silentLog });
   broker.registerTranslator('test', TRANSLATE);
-  const ended = deferred<undefined>();
+  const ended = Promise.withResolvers<undefined>();
   const outboxBatches: Uint8Array[] = [];
   return {
     broker,

@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../src/base/deferred.ts';
 import {
   PING_SERVICE,
   type Bus,
@@ -25,8 +24,8 @@ export class MemoryStream implements BusStream {
   #peer: MemoryStream | undefined;
   /** The chunks that the other end wrote. Undefined stands for the end of the stream. */
   readonly #arrived: (Uint8Array | undefined)[] = [];
-  #reader: Deferred<void> | undefined;
-  #room: Deferred<void> | undefined;
+  #reader: PromiseWithResolvers<void> | undefined;
+  #room: PromiseWithResolvers<void> | undefined;
   #isDead = false;
   ended = false;
 
@@ -42,7 +41,7 @@ export class MemoryStream implements BusStream {
   async write(chunk: Uint8Array): Promise<void> {
     const peer = this.#other;
     while (peer.#arrived.length >= UNREAD_MAX && !this.#isDead) {
-      this.#room ??= deferred();
+      this.#room ??= Promise.withResolvers();
       await this.#room.promise;
     }
     if (this.#isDead || this.ended) throw new BrokerError('unavailable', 'the stream is gone');
@@ -52,7 +51,7 @@ export class MemoryStream implements BusStream {
   async read(): Promise<Uint8Array | undefined> {
     while (this.#arrived.length === 0) {
       if (this.#isDead) throw new BrokerError('unavailable', 'the stream is gone');
-      this.#reader = deferred();
+      this.#reader = Promise.withResolvers();
       await this.#reader.promise;
     }
     const chunk = this.#arrived[0];

@@ -1,6 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
 import { SystemClock, type Clock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { SystemIds } from '../../../src/base/ids.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { nextTurn } from '../../../src/base/turn.ts';
@@ -255,7 +254,7 @@ export class MemoryCluster {
     if (before?.owner !== undefined) return undefined;
     const state: { epoch: number; owner: string | undefined } = { epoch: (before?.epoch ?? 0) + 1, owner };
     this.#leaderships.set(name, state);
-    const lost = deferred<string>();
+    const lost = Promise.withResolvers<string>();
     return {
       name,
       epoch: state.epoch,

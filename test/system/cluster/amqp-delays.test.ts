@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { Holder } from '../../../src/base/memory/holder.ts';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
 import { Reports } from '../../../src/connectors/amqp/cluster/reports.ts';
@@ -105,7 +104,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
     async (_, open) => {
       const queue = await queueIn(1);
       const send = await open(queue);
-      const caughtUp = deferred<undefined>();
+      const caughtUp = Promise.withResolvers<undefined>();
       const current = vi.spyOn(gateway.placement!, 'current').mockReturnValue(caughtUp.promise);
       const confirmed = vi.fn();
       const sent = send().then(confirmed);
@@ -253,7 +252,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP on a node whose cluster is late
     const { channel, connection } = await clientOf(gateway);
     await publish(admin, '', queue, 'm');
     await channel.get(queue);
-    const settled = deferred<{ refused: number[] }>();
+    const settled = Promise.withResolvers<{ refused: number[] }>();
     onTestFinished(() => settled.resolve({ refused: [] }));
     vi.spyOn(ClusterBroker.prototype, 'settle').mockReturnValueOnce(settled.promise);
     channel.ackAll();

@@ -1,7 +1,6 @@
 import type { GetMessage, Options } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { CatalogAccess } from '../../../src/cluster/catalog/catalog-access.ts';
 import { HOLD_LIMITS } from '../../../src/cluster/catalog/held-names.ts';
 import { HOLD_KIND } from '../../../src/cluster/catalog/records.ts';
@@ -35,9 +34,9 @@ const channelOf = (queue: string) => channelName(`amqp.default.${queue}`);
 function pauseNext(prototype: object, method: string, isMeant = (_args: unknown[]) => true) {
   const methods = prototype as Record<string, (...args: unknown[]) => Promise<unknown>>;
   const original = methods[method]!;
-  const reached = deferred<unknown[]>();
-  const resumed = deferred<Error | undefined>();
-  const ended = deferred<undefined>();
+  const reached = Promise.withResolvers<unknown[]>();
+  const resumed = Promise.withResolvers<Error | undefined>();
+  const ended = Promise.withResolvers<undefined>();
   let isReached = false;
   const spy = vi.spyOn(methods, method).mockImplementation(async function (this: unknown, ...args) {
     if (!isMeant(args)) return original.apply(this, args);

@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'v
 import type { InstanceParts } from '../../../src/app/instance.ts';
 import { createInstance, type RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { SystemIds } from '../../../src/base/ids.ts';
 import type { LogFields } from '../../../src/base/log.ts';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
@@ -49,7 +48,7 @@ class Node {
   constructor(values: Values, more: Partial<InstanceParts>) {
     const keep = (message: string, fields?: LogFields): void =>
       void this.lines.push(`${message} ${JSON.stringify(fields)}`);
-    const hasPort = deferred<undefined>();
+    const hasPort = Promise.withResolvers<undefined>();
     const open = (address: string | undefined): void => {
       if (address === undefined) return;
       this.#api = `http://${address}`;

@@ -1,7 +1,6 @@
 import { connect } from 'amqplib';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { ClusterRoot } from '../../../src/app/cluster/root.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';
 import { JetStreamJournal } from '../../../src/journal/jetstream/journal.ts';
 import { partitionsOf, startForwarded, type ForwardedBroker } from '../../support/cluster/test-cluster.ts';
@@ -17,9 +16,9 @@ describe.skipIf(natsMissing !== undefined)(
     let nats: NatsServers;
     let folder: ReturnType<typeof temporaryFolder>;
     let nodes: ForwardedBroker;
-    const over = { current: deferred<undefined>() };
+    const over = { current: Promise.withResolvers<undefined>() };
     beforeEach(async () => {
-      [nats, folder, over.current] = [await startNats(), temporaryFolder(), deferred()];
+      [nats, folder, over.current] = [await startNats(), temporaryFolder(), Promise.withResolvers()];
     });
     afterEach(async () => {
       over.current.resolve(undefined);

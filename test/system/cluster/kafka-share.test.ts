@@ -1,7 +1,6 @@
 // A client drops the acknowledgements of the records that it holds if their partition gets another leader, or if it gives up on a response.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { SHARED_LOGS } from '../../../src/connectors/kafka/share/services.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
@@ -106,7 +105,7 @@ describe.skipIf(natsMissing !== undefined)('a member of a share group in a clust
     expect((await fetch())?.acquiredRecords).toMatchObject([{ firstOffset: 0, lastOffset: 0 }]);
 
     // Only the numbered calls wait, so the fetch gets as far as asking for records.
-    const resumed = deferred<undefined>();
+    const resumed = Promise.withResolvers<undefined>();
     const held: Promise<unknown>[] = [];
     const run = Reflect.get(Routes.prototype, 'run');
     const paused = vi.spyOn(Routes.prototype, 'run');

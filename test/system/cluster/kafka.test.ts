@@ -1,6 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/index.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import {
@@ -165,7 +164,7 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
     // No read is answered before all have been made.
     const { batches } = open.broker;
     const read = batches.read.bind(batches);
-    const allMade = deferred<undefined>();
+    const allMade = Promise.withResolvers<undefined>();
     const spy = vi.spyOn(batches, 'read').mockImplementation(async (request) => {
       if (spy.mock.calls.length === PARTITIONS.length) allMade.resolve(undefined);
       await allMade.promise;
@@ -207,7 +206,7 @@ describe.skipIf(natsMissing !== undefined)('Kafka in a cluster', () => {
     const node = await startKafkaNode(newCluster());
     const [wire, other] = [await wireOf(node), await wireOf(node)];
     await toldBy(wire);
-    const caughtUp = deferred<undefined>();
+    const caughtUp = Promise.withResolvers<undefined>();
     const current = vi.spyOn(node.placement!, 'current').mockReturnValue(caughtUp.promise);
     const produced = produce(wire, 'orders', batchOf(['a']));
     await expect.poll(() => current.mock.calls.length).toBeGreaterThan(0);

@@ -3,7 +3,6 @@
 import { connect, type Socket } from 'node:net';
 import { Kafka, logLevel, Partitioners, type Message, type Transaction } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { deferred } from '../../../src/base/deferred.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import { wireOf } from '../../clients/kafka/kafka-server.ts';
 import { startKafkaNode } from '../../support/cluster/nats-node.ts';
@@ -61,7 +60,7 @@ describe.skipIf(natsMissing !== undefined)('a transaction of kafkajs while a nod
     await transaction.send({ topic, messages: records() });
 
     for (const socket of toLeaving) socket.cork();
-    const answered = deferred<undefined>();
+    const answered = Promise.withResolvers<undefined>();
     producer.on(producer.events.REQUEST, ({ payload }) => {
       if (payload.apiName === 'Produce') answered.resolve(undefined);
     });

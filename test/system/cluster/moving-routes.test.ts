@@ -1,7 +1,6 @@
 import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { RunningBroker } from '../../../src/app/start.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { Forwarder } from '../../../src/ops/routes/forward.ts';
 import { RoutePeers } from '../../../src/ops/routes/route-peers.ts';
@@ -35,7 +34,7 @@ async function expectAtSources(nodes: readonly RunningBroker[]): Promise<void> {
 
 /** Keeps the next batch of each route from being stored until `release`. */
 function holdBatches() {
-  const released = deferred<undefined>();
+  const released = Promise.withResolvers<undefined>();
   const forward = Reflect.get(Forwarder.prototype, 'forward');
   const spy = vi.spyOn(Forwarder.prototype, 'forward').mockImplementation(async function (
     this: Forwarder,

@@ -13,7 +13,6 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../src/base/deferred.ts';
 import { OwnPartition } from '../../../src/cluster/partitions/own-partition.ts';
 import { ledgerChannel, queueChannel } from '../../../src/connectors/aws/shared/names.ts';
 import { Outboxes } from '../../../src/core/outbox/outboxes.ts';
@@ -124,7 +123,7 @@ describe.skipIf(natsMissing !== undefined)('SQS and SNS on two nodes of a cluste
       }
       // The sender waits for the delivery, however slow this machine is.
       const delivered = Reflect.get(Outboxes.prototype, 'delivered');
-      const deleted = deferred<undefined>();
+      const deleted = Promise.withResolvers<undefined>();
       vi.spyOn(Outboxes.prototype, 'delivered').mockImplementation(function (this: Outboxes, awaited) {
         return deleted.promise.then(() => delivered.call(this, awaited));
       });

@@ -4,7 +4,6 @@ import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
-import { deferred } from '../../../src/base/deferred.ts';
 import { MovableClock } from '../../../src/base/movable-clock.ts';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';
 import { HolderChecks } from '../../../src/cluster/holder-checks.ts';
@@ -121,7 +120,7 @@ describe.skipIf(natsMissing !== undefined)('Service Bus in a cluster', () => {
     await clientOn(0).createSender('late').sendMessages({ body: 1, sessionId: 's' });
     const receiver = await clientOn(0).acceptSession('late', 's', { maxAutoLockRenewalDurationInMs: 0 });
     const [message] = await receiver.receiveMessages(1);
-    const [arrived, leader] = [deferred<undefined>(), deferred<undefined>()];
+    const [arrived, leader] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     const settle = vi.spyOn(ClusterBroker.prototype, 'settle');
     onTestFinished(() => settle.mockRestore());
     settle.mockImplementationOnce(async function (this: ClusterBroker, request) {

@@ -3,7 +3,6 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../base/clock.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { silentLog } from '../../../base/log.ts';
 import { ForwardedConnections } from '../../../cluster/connections.ts';
 import type { Coordinator } from '../../../cluster/contract.ts';
@@ -17,7 +16,7 @@ import { STANDBY_LIMITS, type Admit } from './options.ts';
 /** A standby, and a second node that may be the leader. */
 class Standby {
   readonly clock = new ManualClock();
-  readonly ownConnectors = deferred<Admit>();
+  readonly ownConnectors = Promise.withResolvers<Admit>();
   leader: string | undefined;
   phase: FollowerPhase = 'standby';
   readonly #listeners: StandbyListeners;
@@ -149,7 +148,7 @@ describe('a standby', () => {
 
   it('drains while its leader stops too, and passes on what that leader still sends', async () => {
     await start();
-    const served = deferred<ForwardedSocket>();
+    const served = Promise.withResolvers<ForwardedSocket>();
     const refuseForwarded = standby.serve((socket) => served.resolve(socket.resume()));
     const client = await standby.dial('amqp');
     client.write('hello');
@@ -162,7 +161,7 @@ describe('a standby', () => {
 
   it('drains at once if its leader has gone', async () => {
     await start();
-    const served = deferred<ForwardedSocket>();
+    const served = Promise.withResolvers<ForwardedSocket>();
     standby.serve((socket) => served.resolve(socket));
     await standby.dial('amqp');
     await served.promise;
@@ -241,7 +240,7 @@ describe('a standby', () => {
     await start();
     const socket = await standby.dial('aws');
     standby.leader = 'self';
-    const taken = deferred<Socket>();
+    const taken = Promise.withResolvers<Socket>();
     standby.ownConnectors.resolve((_listener, own) => taken.resolve(own.pause()));
     expect((await taken.promise).isPaused()).toBe(true);
     socket.destroy();

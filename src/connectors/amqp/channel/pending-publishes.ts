@@ -1,11 +1,10 @@
-import { deferred, type Deferred } from '../../../base/deferred.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 import { unansweredRefusalOf } from '../errors.ts';
 
 /** Publishes that followed each other without anybody waiting in between. */
 export interface PublishGroup {
   open: number;
-  done: Deferred<undefined> | undefined;
+  done: PromiseWithResolvers<undefined> | undefined;
 }
 
 /** Lets a channel's later commands, and its close, wait for its publishes. What the outcomes mean for acknowledgements is in `PublishLedger`. */
@@ -53,7 +52,7 @@ export class PendingPublishes {
   /** Resolves when every publish so far has its outcome. Undefined if there is nothing to wait for. */
   done(): Promise<void> | undefined {
     const last = this.#groups.at(-1);
-    return last && (last.done ??= deferred<undefined>()).promise;
+    return last && (last.done ??= Promise.withResolvers<undefined>()).promise;
   }
 
   #within<T>(group: PublishGroup | undefined, work: () => T): T {

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { deferred } from '../../../base/deferred.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { CONTROLLER_FENCE, LOCAL_PLACEMENT } from '../../../core/ports/placement.ts';
@@ -28,7 +27,7 @@ it("takes the locks again from the next leader if the former one's fence is refu
 });
 
 it("grants a lock only when an earlier holder's change is confirmed, and frees it if that fails", async () => {
-  const confirmations = [deferred<undefined>(), deferred<undefined>()];
+  const confirmations = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
   const waiting = [...confirmations];
   const locks = new ClusterLocks({ ...LOCAL_PLACEMENT, confirmed: () => waiting.shift()!.promise });
   const ran: string[] = [];

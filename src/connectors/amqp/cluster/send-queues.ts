@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/deferred.ts';
 import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -16,7 +15,7 @@ import { isInterrupted, type Retries } from './retries.ts';
 class Batch {
   readonly messages: OutgoingMessage[] = [];
   readonly events: OutgoingMessage[] = [];
-  readonly outcomes = deferred<readonly SendOutcome[]>();
+  readonly outcomes = Promise.withResolvers<readonly SendOutcome[]>();
   readonly options: SendOptions;
   bytes = 0;
 

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util';
-import { deferred, type Deferred } from '../../../base/deferred.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import type { PartitionStore } from '../../../core/ports/partition-state.ts';
 import type { RegistryView } from '../../../core/registry/types.ts';
@@ -55,7 +54,10 @@ type Observer = (changes: readonly EntryChange[]) => (() => void) | undefined;
 export class RegistryWriter {
   readonly #broker: Pick<PartitionStore, 'registry' | 'change'>;
   readonly #observe: Observer;
-  readonly #waiting: { readonly fill: (batch: Batch) => void; readonly done: Deferred<undefined> }[] = [];
+  readonly #waiting: {
+    readonly fill: (batch: Batch) => void;
+    readonly done: PromiseWithResolvers<undefined>;
+  }[] = [];
   #running: Promise<void> | undefined;
 
   constructor(broker: Pick<PartitionStore, 'registry' | 'change'>, observe: Observer) {
@@ -65,7 +67,7 @@ export class RegistryWriter {
 
   /** Calls `fill` when all earlier batches have ended, and resolves when its changes are durable. */
   write(fill: (batch: Batch) => void): Promise<void> {
-    const done = deferred<undefined>();
+    const done = Promise.withResolvers<undefined>();
     this.#waiting.push({ fill, done });
     this.#running ??= this.#run();
     return done.promise;
@@ -86,7 +88,7 @@ export class RegistryWriter {
 
   async #writeBatch(): Promise<void> {
     const batch = new Batch(this.#broker.registry);
-    const taken: Deferred<undefined>[] = [];
+    const taken: PromiseWithResolvers<undefined>[] = [];
     try {
       while (batch.changes.size < BATCH_CHANGES_MAX) {
         const next = this.#waiting.shift();

@@ -1,6 +1,5 @@
 import { expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../base/clock.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { channelName } from '../../../core/channel-name.ts';
 import { LeaderWaits } from './leader-waits.ts';
 
@@ -9,7 +8,7 @@ it('waits for a slow leader, but refuses reads while there is none', async () =>
   const leaderOf = vi.fn<() => string | undefined>(() => 'a');
   const waits = new LeaderWaits(clock, { layoutOf: () => ({ endpoints: new Map(), leaderOf }) });
   const log = channelName('log');
-  const held = deferred<string>();
+  const held = Promise.withResolvers<string>();
   const read = vi.fn(() => held.promise);
 
   const slow = waits.read(log, async () => 'slow');

@@ -2,7 +2,6 @@ import * as v from 'valibot';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster } from '../../../../test/support/cluster/memory-cluster.ts';
 import { ManualClock } from '../../../base/clock.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { SeededIds } from '../../../base/ids.ts';
 import { silentLog } from '../../../base/log.ts';
 import { settings } from '../config.ts';
@@ -143,7 +142,7 @@ describe("a partition's coordinators", () => {
 
   it('keep an offset of a topic that their node has not heard of yet', async () => {
     const { broker, placement, topic, groups, commitOf, offset, advance } = await start();
-    const caughtUp = deferred<undefined>();
+    const caughtUp = Promise.withResolvers<undefined>();
     vi.spyOn(placement.state, 'caughtUp').mockReturnValue(caughtUp.promise);
     const value = { ...topic, name: 'new', id: 'new-id' };
     await groups.commitOffsets(commitOf(4, value));

@@ -1,6 +1,5 @@
 import { setMaxListeners } from 'node:events';
 import { realTime } from '../../../base/clock.ts';
-import { deferred, type Deferred } from '../../../base/deferred.ts';
 import { within } from '../../../base/within.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import { notLeader } from '../../../core/ports/leadership.ts';
@@ -50,7 +49,7 @@ export class PartitionedCoordinators implements OtherCoordinators {
   readonly #parts: Omit<LedPartitionParts, 'observe'>;
   readonly #service: ServedBy<typeof COORDINATORS>;
   readonly #led = new Map<number, LedPartition>();
-  readonly #opening = new Map<number, Deferred<undefined>>();
+  readonly #opening = new Map<number, PromiseWithResolvers<undefined>>();
   readonly #stopping = new Set<Promise<void>>();
   readonly #stops: (() => void)[];
 
@@ -192,7 +191,7 @@ export class PartitionedCoordinators implements OtherCoordinators {
   }
 
   async #opened(partition: number): Promise<LedPartition> {
-    const opening = this.#opening.get(partition) ?? deferred<undefined>();
+    const opening = this.#opening.get(partition) ?? Promise.withResolvers<undefined>();
     this.#opening.set(partition, opening);
     await within(this.#parts.context.clock, OPEN_WAIT_MS, opening.promise);
     const led = this.#led.get(partition);

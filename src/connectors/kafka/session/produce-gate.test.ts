@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import { Slice } from '../../../base/slices.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import { ProduceGate } from './produce-gate.ts';
 import { quietTurns } from '../../../../test/support/harness/turns.ts';
@@ -31,7 +30,7 @@ describe('the gate for Produce requests', () => {
 
   it('lets no request overtake those that wait for the registry, and then opens again', async () => {
     const { started, registry, send } = rig();
-    const caughtUp = deferred<undefined>();
+    const caughtUp = Promise.withResolvers<undefined>();
     registry.lag = caughtUp.promise;
     const held = [send('a'), send('b')];
     await nextTurn();
@@ -45,7 +44,7 @@ describe('the gate for Produce requests', () => {
 
   it('holds requests for a first batch that has itself been held', async () => {
     const { started, send } = rig();
-    const [first, second] = [deferred<undefined>(), deferred<undefined>()];
+    const [first, second] = [Promise.withResolvers<undefined>(), Promise.withResolvers<undefined>()];
     const all = [send('a', first.promise), send('b', second.promise), send('c')];
     first.resolve(undefined);
     await all[1];

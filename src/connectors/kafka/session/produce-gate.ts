@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/deferred.ts';
 import type { Slice } from '../../../base/slices.ts';
 
 /**
@@ -35,7 +34,7 @@ export class ProduceGate {
 
   /** Holds later requests until the returned function is called. */
   hold(): () => void {
-    const released = deferred<undefined>();
+    const released = Promise.withResolvers<undefined>();
     this.holdFor(released.promise);
     return () => released.resolve(undefined);
   }

@@ -1,5 +1,4 @@
 import { afterJump, realTime } from '../../../base/clock.ts';
-import { deferred, type Deferred } from '../../../base/deferred.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
 import { mapInSteps } from '../../../base/slices.ts';
 import type { BatchPage, StoredBatch } from '../../../core/batch-types.ts';
@@ -41,7 +40,7 @@ interface Source {
    * Set if it has acquired records, or has asked for some without getting an answer. It resolves when they have been sent or taken back.
    * Their locks must not expire before that, because an expiry counts as a delivery.
    */
-  unsent: Deferred<void> | undefined;
+  unsent: PromiseWithResolvers<void> | undefined;
   ranges: readonly DeliveredRange[];
   records: Uint8Array[];
   /** The first acquired offset and the batches, for injected faults. */
@@ -309,7 +308,7 @@ export class Acquisition {
     // A topic that was created again during the wait has the same log name.
     requireTopicById(this.#call, source.place.topicId);
     const locksEndAt = afterJump(connection.context.clock) + lockDurationMs(this.#session, this.#call);
-    const unsent = (source.unsent ??= deferred());
+    const unsent = (source.unsent ??= Promise.withResolvers());
     shared.shares.leaseCalls.deferExpiry(source.log, unsent.promise);
     const leasing = client.broker.batches.lease({
       channel: source.log,

@@ -2,7 +2,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { FakePlacements } from '../../../../test/support/cluster/fake-placement.ts';
 import { quietTurns } from '../../../../test/support/harness/turns.ts';
 import { ManualClock } from '../../../base/clock.ts';
-import { deferred } from '../../../base/deferred.ts';
 import { silentLog } from '../../../base/log.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import { openBroker } from '../../../core/broker.ts';
@@ -35,7 +34,7 @@ async function supervising(more: Partial<WorkerKind<Job>> = {}) {
       return () => undefined;
     },
   };
-  const ended = deferred<undefined>();
+  const ended = Promise.withResolvers<undefined>();
   const end = (how: string, id: number) => () => {
     events.push(`${how} ${id}`);
     return ended.promise;
@@ -121,7 +120,7 @@ describe('a supervisor', () => {
   });
 
   it('starts nothing that was being prepared when it stopped', async () => {
-    const prepared = deferred<undefined>();
+    const prepared = Promise.withResolvers<undefined>();
     const { supervisor, seen } = await supervising({ prepare: () => prepared.promise });
     await idle();
     const stopped = supervisor.stop();

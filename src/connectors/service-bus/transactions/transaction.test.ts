@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { deferred } from '../../../base/deferred.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import type { Commit } from '../../../core/commit-types.ts';
 import type { Endpoint } from '../links/endpoint.ts';
@@ -15,8 +14,8 @@ function operation({ clientId = 'app', key = 'q' } = {}) {
 }
 
 function setUp() {
-  const started = deferred<Commit>();
-  const stored = deferred<[]>();
+  const started = Promise.withResolvers<Commit>();
+  const stored = Promise.withResolvers<[]>();
   const commit = (...[, , rest]: [unknown, unknown, Commit]) => (started.resolve(rest), stored.promise);
   const transaction = new Transaction({
     spansEntities: () => true,
@@ -29,7 +28,7 @@ function setUp() {
 describe('a transaction', () => {
   it('waits for the operations before its commit, and refuses those after it', async () => {
     const { transaction, started, stored, shared } = setUp();
-    const early = deferred<Work>();
+    const early = Promise.withResolvers<Work>();
     const enlisted = transaction.enlist(operation(), () => early.promise);
     const committed = transaction.commit(shared);
     early.resolve(cancellation(1));

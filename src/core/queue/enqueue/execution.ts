@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../base/deferred.ts';
 import type { CallNumber } from '../../call-types.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
@@ -58,7 +57,7 @@ export class Execution implements PendingOperation {
   readonly #writer: EnqueueWriter;
   readonly #plan: Plan;
   #events: EventsAlong[] | undefined;
-  #done: Deferred<readonly SendOutcome[]> | undefined;
+  #done: PromiseWithResolvers<readonly SendOutcome[]> | undefined;
   #answered = false;
   #hasSource = false;
 
@@ -237,7 +236,7 @@ export class Execution implements PendingOperation {
 
   /** The caller's promise. Call it only once nothing can throw, or a rejection would go unhandled. */
   wait(): Promise<readonly SendOutcome[]> {
-    this.#done ??= deferred<readonly SendOutcome[]>();
+    this.#done ??= Promise.withResolvers<readonly SendOutcome[]>();
     if (this.#answered) this.answer();
     return this.#done.promise;
   }

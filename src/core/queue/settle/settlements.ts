@@ -1,5 +1,4 @@
 import { storedLeaseEnd } from '../../../base/clock.ts';
-import { deferred } from '../../../base/deferred.ts';
 import type { CoreContext } from '../../core-context.ts';
 import type { BrokerError } from '../../errors.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
@@ -33,7 +32,7 @@ interface Batch {
 /** A settlement that waits until it is durable. */
 class SettleOperation implements PendingOperation {
   position = -1;
-  readonly done = deferred<SettleResult>();
+  readonly done = Promise.withResolvers<SettleResult>();
   readonly #result: SettleResult;
 
   constructor(result: SettleResult) {

@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/deferred.ts';
 import type { LogSettings } from '../../log-types.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import { channelNameProblem } from '../../channel-name.ts';
@@ -86,7 +85,7 @@ export class Channels {
 
   /** Marks a channel as being deleted. Returns the function to call when the deletion is durable or has failed. */
   beginDeletion(name: ChannelName): () => void {
-    const ended = deferred<undefined>();
+    const ended = Promise.withResolvers<undefined>();
     this.beingDeleted.set(name, ended.promise);
     return () => {
       this.beingDeleted.delete(name);

@@ -1,4 +1,3 @@
-import { deferred } from '../../../base/deferred.ts';
 import type { Batch } from './batch.ts';
 import type { Segment } from '../segments.ts';
 
@@ -59,7 +58,7 @@ export class Preallocator {
   #allocate(segment: Segment, from: number, length: number): void {
     const { file } = segment;
     if (file === undefined) return;
-    const over = deferred<undefined>();
+    const over = Promise.withResolvers<undefined>();
     segment.allocating = { from, ended: over.promise };
     const ended = (): void => {
       segment.allocating = undefined;

@@ -1,6 +1,5 @@
 import { onTestFinished } from 'vitest';
 import { ManualClock } from '../../../../src/base/clock.ts';
-import { deferred } from '../../../../src/base/deferred.ts';
 import { silentLog } from '../../../../src/base/log.ts';
 import { MemoryAccount } from '../../../../src/base/memory/account.ts';
 import { openBroker, type OpenBroker } from '../../../../src/core/broker.ts';
@@ -42,7 +41,7 @@ export class World {
   /** The queue, or the message group of it, that gets the messages. */
   target: ChannelName = QUEUE;
   isPaused = false;
-  readonly #gate = deferred<undefined>();
+  readonly #gate = Promise.withResolvers<undefined>();
 
   constructor(options: MemoryJournalOptions = {}) {
     this.journal = new MemoryJournal(options);

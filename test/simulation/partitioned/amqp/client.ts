@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../../src/base/deferred.ts';
 import type { FieldTable, FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { PROTOCOL_HEADER } from '../../../../src/connectors/amqp/wire/frames.ts';
 import { decodeMethod, encodeMethod } from '../../../../src/connectors/amqp/wire/method-codec.ts';
@@ -193,7 +192,7 @@ export class Connection {
 
 interface Unconfirmed {
   readonly body: string;
-  readonly outcome: Deferred<Outcome>;
+  readonly outcome: PromiseWithResolvers<Outcome>;
   isReturned: boolean;
 }
 
@@ -205,8 +204,8 @@ export class Channel {
   /** When the client began to close it, or learned that it was closed. */
   endedAt: number | undefined;
   closedBy: Closed | undefined;
-  readonly #closed = deferred<Closed>();
-  readonly #requests: { readonly name: string; readonly answer: Deferred<Method> }[] = [];
+  readonly #closed = Promise.withResolvers<Closed>();
+  readonly #requests: { readonly name: string; readonly answer: PromiseWithResolvers<Method> }[] = [];
   readonly #unconfirmed = new Map<number, Unconfirmed>();
   #published = 0;
   #content: { readonly method: Method; properties: Properties } | undefined;
@@ -260,7 +259,7 @@ export class Channel {
 
   answer(name: string): Promise<Method> {
     if (this.closedBy !== undefined) return Promise.reject(this.closedBy);
-    const answer = deferred<Method>();
+    const answer = Promise.withResolvers<Method>();
     this.#requests.push({ name, answer });
     return answer.promise;
   }
@@ -283,7 +282,7 @@ export class Channel {
   /** The channel must be in confirm mode. */
   publish(args: Args<'basic.publish'>, body: string, properties?: Properties): Promise<Outcome> {
     if (!this.isOpen) return Promise.resolve('unknown');
-    const outcome = deferred<Outcome>();
+    const outcome = Promise.withResolvers<Outcome>();
     this.#unconfirmed.set(++this.#published, { body, outcome, isReturned: false });
     this.post(args, body, properties);
     return outcome.promise;

@@ -1,4 +1,3 @@
-import { deferred } from '../../../../src/base/deferred.ts';
 import type { Properties } from '../../../../src/connectors/amqp/wire/properties.ts';
 import { Closed, Connection, table, type Args, type Channel, type Table } from './client.ts';
 import type { Host } from './host.ts';
@@ -264,6 +263,6 @@ export class Clients {
 
 /** A promise that a callback resolves. */
 export function signal(): { readonly promise: Promise<unknown>; readonly fire: () => void } {
-  const { promise, resolve } = deferred<undefined>();
+  const { promise, resolve } = Promise.withResolvers<undefined>();
   return { promise, fire: () => resolve(undefined) };
 }

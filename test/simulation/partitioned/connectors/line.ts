@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../../src/base/deferred.ts';
 import { ForwardedSocket, type Carrier } from '../../../../src/transport/net/forwarded-socket.ts';
 import type { SimulatedTime } from '../../../support/simulated/time.ts';
 import type { ConnectorHost } from './connector-host.ts';
@@ -19,7 +18,7 @@ export class Line {
   readonly #host: ConnectorHost;
   /** Undefined stands for the end. */
   readonly #unread: (Uint8Array | undefined)[] = [];
-  #reading: Deferred<Uint8Array | undefined> | undefined;
+  #reading: PromiseWithResolvers<Uint8Array | undefined> | undefined;
   #unsent: Uint8Array[] = [];
 
   constructor(
@@ -37,7 +36,7 @@ export class Line {
         time.after(LINE_MS, () => client.onData(copy));
       },
       read: async () =>
-        this.#unread.length > 0 ? this.#unread.shift() : (this.#reading = deferred()).promise,
+        this.#unread.length > 0 ? this.#unread.shift() : (this.#reading = Promise.withResolvers()).promise,
       end,
       abort: end,
     };

@@ -9,7 +9,6 @@ import type { HeldPublish, HeldSettlement } from '../transaction.ts';
 import { isStreamDelivery, isOfDeletedQueue } from '../unacked.ts';
 import { transactionOf } from '../checks.ts';
 import { commitErrorOf, requireAtomic } from '../partitioned-commit.ts';
-import { deferred } from '../../../../base/deferred.ts';
 
 const COPY_REFUSED =
   'the transaction was rolled back, because an earlier publish outside it was refused, and may have been the copy of a message that it acknowledges';
@@ -105,7 +104,7 @@ function mustKeepAny(
   const acks = settlements.filter(({ how }) => how === 'ack');
   const publishesBefore = acks.reduce((min, one) => Math.min(min, one.unacked.publishesBefore), ledger.count);
   if (publishesBefore === ledger.count) return false;
-  const result = deferred<boolean>();
+  const result = Promise.withResolvers<boolean>();
   let known: boolean | undefined;
   ledger.checkRemoval('ack', publishesBefore, (mustKeep) => result.resolve((known = mustKeep)));
   return known ?? result.promise;

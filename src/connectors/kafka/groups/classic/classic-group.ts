@@ -1,4 +1,3 @@
-import { deferred } from '../../../../base/deferred.ts';
 import { ErrorCode, KafkaError } from '../../wire/errors.ts';
 import {
   fencedInstance,
@@ -141,7 +140,7 @@ export class ClassicGroup implements Group {
     this.#heardFrom(member, connection);
     machine.noteSync(member);
     if (machine.state === 'Stable') return machine.syncResultOf(member);
-    const { promise } = (member.syncing ??= deferred());
+    const { promise } = (member.syncing ??= Promise.withResolvers());
     if (member.id === leaderId) machine.assign(request.assignments);
     return promise;
   }
@@ -205,7 +204,7 @@ export class ClassicGroup implements Group {
   }
 
   #awaitGeneration(member: Member): Promise<JoinResult> {
-    const { promise } = (member.joining ??= deferred());
+    const { promise } = (member.joining ??= Promise.withResolvers());
     this.#machine.rebalance();
     return promise;
   }

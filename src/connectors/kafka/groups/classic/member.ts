@@ -1,5 +1,4 @@
 import type { Timer } from '../../../../base/clock.ts';
-import type { Deferred } from '../../../../base/deferred.ts';
 import { decodeAssignment, decodeSubscription } from '../../wire/consumer-protocol.ts';
 import { ErrorCode, KafkaError, MalformedRequest } from '../../wire/errors.ts';
 import type { MemberDescription, Membership } from '../group.ts';
@@ -60,8 +59,8 @@ export interface Member {
   profile: Profile;
   assignment: Uint8Array;
   /** Its JoinGroup or SyncGroup that waits. Its session cannot end meanwhile. */
-  joining?: Deferred<JoinResult> | undefined;
-  syncing?: Deferred<SyncResult> | undefined;
+  joining?: PromiseWithResolvers<JoinResult> | undefined;
+  syncing?: PromiseWithResolvers<SyncResult> | undefined;
   session?: Timer;
   /** Of its first join, if this coordinator has seen that. */
   readonly joinedAt?: number;

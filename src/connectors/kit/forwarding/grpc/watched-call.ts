@@ -1,4 +1,3 @@
-import { deferred, type Deferred } from '../../../../base/deferred.ts';
 import type { CallMetadata } from '../../../../transport/grpc/handlers.ts';
 import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
 import type { Unary } from './methods.ts';
@@ -8,7 +7,7 @@ export class WatchedCall implements Unary {
   readonly request: unknown;
   readonly metadata: CallMetadata;
   readonly #call: Unary;
-  readonly #ended: Deferred<void> = deferred();
+  readonly #ended: PromiseWithResolvers<void> = Promise.withResolvers();
 
   constructor(call: Unary) {
     this.request = call.request;
