@@ -2,7 +2,10 @@ import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
 const TABLE = 'test/support/cluster/lease-calls.ts';
-const OPTIONS = '--ignoreConfig --noEmit --strict --skipLibCheck --module nodenext --types node'.split(' ');
+const OPTIONS =
+  '--ignoreConfig --noEmit --allowImportingTsExtensions --strict --skipLibCheck --module nodenext --types node'.split(
+    ' ',
+  );
 
 // The check of types leaves the tests out, and this table is complete only if it compiles.
 it('has a case for every call on a lease or a lock', { timeout: 120_000 }, () => {
