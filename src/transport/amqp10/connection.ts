@@ -143,6 +143,7 @@ class ConnectionEndpoint implements Connection, ConnectionState, IntakeOwner {
   }
 
   destroy(): void {
+    if (this.#stream.destroyed) for (const chunk of this.#input.takeUnread()) this.#onData(chunk);
     this.#stream.destroy();
     this.#afterInput(() => {
       this.#finish(undefined);

@@ -46,3 +46,16 @@ it('ignores present and later reasons once it has stopped pausing', () => {
   expect(stream.isPaused()).toBe(false);
   expect(input.reasons).toBeUndefined();
 });
+
+it.each([
+  ['quota', ['a', 'b']],
+  ['outage', []],
+] as const)('hands over what was read before a close, when paused for %s', (reason, expected) => {
+  const { stream, read, input } = open();
+  input.set(reason, true);
+  stream.write('a');
+  stream.write('b');
+  stream.destroy();
+  expect(input.takeUnread().map(String)).toEqual(expected);
+  expect(read).toEqual([]);
+});

@@ -84,6 +84,19 @@ export class ConnectionInput {
     if (!this.#isPaused) this.#stream.resume();
   }
 
+  /**
+   * Takes the chunks that a closed connection had read but not passed on, because it was paused. Node drops them at a reset or a failed
+   * write. Its `data` listeners get nothing more. What arrived during an outage stays lost.
+   */
+  takeUnread(): readonly Buffer[] {
+    const chunks: Buffer[] = [];
+    if (this.has('outage')) return chunks;
+    this.#stream.removeAllListeners('data');
+    // Each call returns one chunk.
+    for (let chunk: unknown; (chunk = this.#stream.read()) !== null;) chunks.push(chunk as Buffer);
+    return chunks;
+  }
+
   /** For a WebSocket, which would resume a socket that was paused without its knowledge. */
   readThrough(source: Source): void {
     this.#source = source;

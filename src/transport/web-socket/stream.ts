@@ -56,6 +56,12 @@ export class WebSocketStream extends Duplex {
     socket.on('error', () => undefined);
   }
 
+  /** Calls `last` at once or, if the transport has closed, after the WebSocket has passed on the messages that it had read. */
+  afterInput(last: () => void): void {
+    if (this.#transport.destroyed && !this.destroyed) eventsOf(this).once('close', last);
+    else last();
+  }
+
   #onMessage(data: RawData, isBinary: boolean): void {
     if (!isBinary && this.#messages === undefined) {
       this.#socket.close(UNSUPPORTED_DATA, 'binary messages only');

@@ -128,7 +128,10 @@ export class AmqpConnection implements PeerConnection, CommandSink, SessionLine,
     eventsOf(socket).on('data', (chunk: Buffer) => this.#frames.push(chunk));
     // Connection resets are routine, and the close event follows.
     socket.on('error', () => undefined);
-    eventsOf(socket).once('close', () => context.supervise(this.#frames.ended(() => this.#onSocketClosed())));
+    eventsOf(socket).once('close', () => {
+      for (const chunk of this.input.takeUnread()) this.#frames.push(chunk);
+      context.supervise(this.#frames.ended(() => this.#onSocketClosed()));
+    });
   }
 
   get slice(): Slice {

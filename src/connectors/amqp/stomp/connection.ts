@@ -312,8 +312,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
   #onSocketClosed(): void {
     this.#timer?.cancel();
     this.#stopHeartbeats?.();
-    const unread = this.#line.socket.read() as Buffer | null;
-    if (unread !== null && !this.#isClosing) this.#parser.push(unread);
+    if (!this.#isClosing) for (const chunk of this.input.takeUnread()) this.#parser.push(chunk);
     this.#onInputEnded();
     this.#endIfAbandoned();
   }

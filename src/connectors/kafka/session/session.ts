@@ -105,6 +105,7 @@ export class KafkaSession implements Session {
   /** A producer with `acks=0` may leave at once, so the records that it has sent completely are still stored. */
   destroy(): void {
     this.#isGone = true;
+    if (!this.#connection.isClosing) for (const chunk of this.#input.takeUnread()) this.#frames.push(chunk);
     this.#connection.isCutOff ||= this.#shared.faults.hasOutage;
     this.#muteTimer?.cancel();
     this.#idleTimer.cancel();

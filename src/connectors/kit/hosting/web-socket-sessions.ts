@@ -40,13 +40,14 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
   });
   return (context) => {
     let upgraded: Upgraded | undefined;
+    let stream: WebSocketStream | undefined;
     const hasLoggedIn = (): boolean => upgraded?.hasLoggedIn() === true;
     const rules = { bodies, clock, subprotocols, messageBytesMax, hasLoggedIn };
     context.loginDeadline.start();
     upgrades.set(context.socket, (exchange) => {
       const isAnswered = acceptWebSocket(exchange, rules, (webSocket) => {
         // A write to a broken connection fails, and the socket's close event follows.
-        const stream = new WebSocketStream(webSocket, context.socket, protocol).on('error', () => undefined);
+        stream = new WebSocketStream(webSocket, context.socket, protocol).on('error', () => undefined);
         upgraded = protocol.open(context, stream);
       });
       if (!isAnswered) replyUpgradeRequired(exchange, protocol.hint);
@@ -56,7 +57,7 @@ export function webSocketSessions(port: PortContext, protocol: WebSocketProtocol
       describe: () => upgraded?.session.describe() ?? { consumes: [] },
       endDeliveries: () => upgraded?.session.endDeliveries?.(),
       drain: () => (upgraded?.session ?? http).drain(),
-      destroy: () => upgraded?.session.destroy(),
+      destroy: () => stream?.afterInput(() => upgraded?.session.destroy()),
     };
   };
 }

@@ -167,7 +167,7 @@ export class Connection implements Session, PeerConnection {
 
   #readRest(): void {
     this.#state = 'gone';
-    for (let chunk: unknown; (chunk = this.#stream.read()) !== null;) this.#framer.push(chunk as Buffer);
+    for (const chunk of this.#input.takeUnread()) this.#framer.push(chunk);
     if (this.#heldFor === undefined) this.#read();
   }
 

@@ -38,6 +38,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
   loginDeadline.start(FIRST_TOKEN_MS_MAX);
   let isTrusted = !shared.keys.isTokenRequired;
   let amqp: Session | undefined;
+  let carrier: WebSocketStream | undefined;
   let http: PeerConnection | undefined;
   const context: SessionContext = {
     ...given,
@@ -68,7 +69,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
           const rules = { ...WEB_SOCKETS, bodies, clock, hasLoggedIn: () => isTrusted };
           if (
             !acceptWebSocket(exchange, rules, (webSocket) =>
-              serveAmqp(new WebSocketStream(webSocket, exchange.socket)),
+              serveAmqp((carrier = new WebSocketStream(webSocket, exchange.socket))),
             )
           )
             replyUpgradeRequired(exchange, 'This path serves AMQP over WebSockets.');
@@ -96,7 +97,8 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
       else peer.drain();
     },
     destroy: () => {
-      amqp?.destroy();
+      if (carrier === undefined) amqp?.destroy();
+      else carrier.afterInput(() => amqp?.destroy());
       socket.destroy();
     },
   };
