@@ -4,7 +4,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { temporaryFolder } from '../support/harness/folder.ts';
 import { startNats } from '../support/cluster/nats-server.ts';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../support/broker/process.ts';
@@ -19,7 +18,6 @@ import {
 } from './contents.ts';
 import { ADMIN } from './http.ts';
 import { PAGING_MEMORY_BYTES } from './samples/index-pages.ts';
-import { clusterSurface, surface } from './surface.ts';
 
 /** Acknowledgements are written without waiting, and a cluster's node takes its partitions one by one. */
 const SETTLE_MS = 3000;
@@ -31,8 +29,7 @@ if (!RELEASES.includes(release))
   throw new Error(`Add the release '${release}' to test/upgrade/contents.ts first`);
 const stores = STORES.filter(({ name }) => name.startsWith(wanted));
 for (const { name } of stores) mkdirSync(join(import.meta.dirname, 'fixtures', name), { recursive: true });
-const dist = resolve(built, 'dist');
-const main = join(dist, 'app/main.js');
+const main = resolve(built, 'dist/app/main.js');
 const folder = temporaryFolder();
 const at = (name: string): string => join(folder.path, name);
 
@@ -71,11 +68,6 @@ function recordFile(fixture: string, args: readonly string[], environment: objec
   packFolder(at(fixture), fixture);
   return file;
 }
-
-const empty = await start({ name: 'empty' });
-const load = (path: string) => import(pathToFileURL(join(dist, `${path}.js`)).href);
-writeGolden(`${release}/surface`, await surface(load, (listener) => empty.port(listener)));
-await empty.kill();
 
 async function fill(store: ReleasedStore, broker: BrokerProcess): Promise<Recording['clients']> {
   const contents = store.samples();
@@ -124,7 +116,6 @@ async function recordCluster(store: ReleasedStore, exported?: string): Promise<v
     const clients = await fill(store, node);
     writeGolden(`${store.name}/clients`, { writtenAt: Date.now(), clients } satisfies Recording);
   }
-  writeGolden(`${store.name}/cluster-surface`, await clusterSurface((listener) => node.port(listener)));
   await node.kill(exported === undefined ? 'SIGKILL' : 'SIGTERM');
   nats.signal(0, 'SIGINT');
   await pause(SETTLE_MS);

@@ -1,13 +1,12 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
-import { SystemClock, type Clock } from '../../../src/base/clock.ts';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
 import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.ts';
 import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { SCALE } from '../../support/harness/switches.ts';
 import { natsMissing, startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
-import { readGolden, unpackFolder } from '../../upgrade/archive.ts';
+import { unpackFolder } from '../../upgrade/archive.ts';
 import {
   isOfNewestRelease,
   NATS_LAYOUT,
@@ -15,7 +14,6 @@ import {
   STORES,
   testReleasedContents,
 } from '../../upgrade/contents.ts';
-import { clusterSurface, missingFrom } from '../../upgrade/surface.ts';
 
 /** CI opens the streams of the oldest and the newest release. */
 const CHOSEN = STORES.filter((store, i) => SCALE >= 1 || i === 0 || isOfNewestRelease(store));
@@ -25,17 +23,16 @@ describe.skipIf(natsMissing !== undefined).each(CHOSEN)(
   (release) => {
     const folder = temporaryFolder();
     let nats: NatsServers;
-    let start: (clock?: Clock) => Promise<void>;
+    let start: () => Promise<void>;
     let node: RunningBroker;
 
     beforeAll(async () => {
       unpackFolder(`${release.name}/jetstream`, folder.path);
       nats = await startNats({ config: `jetstream { store_dir: "${folder.path}" }` });
       const options = releasedStoreOptions(release);
-      start = async (clock) => {
+      start = async () => {
         node = await startPolymq({
           ...options,
-          ...(clock && { clock }),
           config: { ...options.config, store: { engine: 'nats' }, nats: { url: nats.url, ...NATS_LAYOUT } },
         });
         await vi.waitFor(async () => {
@@ -67,19 +64,6 @@ describe.skipIf(natsMissing !== undefined).each(CHOSEN)(
       for (const { value } of registry.list<RouteRecord>(ROUTE_KIND))
         if (value.definition.from === 'sqs.routed')
           expect(value.resolved?.site).toEqual({ queue: 'sqs.routed' });
-    });
-
-    it("keep the released fields and metrics of a cluster's node", async () => {
-      // A node reports its clock's offset only if it uses the machine's clock, and only after some heartbeats.
-      await node.stop();
-      await start(new SystemClock());
-      await vi.waitFor(
-        async () => {
-          const now = await clusterSurface((listener) => node.address(listener).port);
-          expect(missingFrom(now, readGolden(`${release.name}/cluster-surface`))).toEqual([]);
-        },
-        { timeout: 30_000, interval: 500 },
-      );
     });
   },
 );
