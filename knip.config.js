@@ -4,7 +4,8 @@ export default {
     'src/app/main.ts',
     'src/app/index.ts',
     'src/app/testing/{index,thread}.ts',
-    // The dev image's deploy/dev/kafka/tool.js imports it from dist/.
+    // The images' scripts import these from dist/.
+    'src/app/health-check.ts',
     'src/connectors/kafka/tools/run-tool.ts',
     'scripts/*.{ts,js}',
     'bench/**/*.ts',

@@ -1,6 +1,6 @@
+import { normalizePath } from 'vite';
 import { defineConfig } from 'vitest/config';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { builtModules } from './scripts/built-modules.ts';
 import { memoryFolder } from './scripts/memory-folder.ts';
 import { HEAVY, SLOW_CLIENTS, SLOW_UNITS } from './scripts/suite-files.ts';
 import { LARGE_YOUNG_GENERATION, LATE_OPTIMIZATION } from './test/support/harness/optimizer.ts';
@@ -12,7 +12,7 @@ import { scaledTimeout } from './test/support/harness/switches.ts';
  */
 
 // eslint-disable-next-line no-restricted-syntax -- the test commands set these
-const { POLYMQ_TEST_BUILT, POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS, TMPDIR = memoryFolder() } = process.env;
+const { POLYMQ_TEST_CLUSTER, POLYMQ_TEST_STALLS, TMPDIR = memoryFolder() } = process.env;
 
 const shared = {
   pool: 'forks',
@@ -20,7 +20,7 @@ const shared = {
   environment: 'node',
   restoreMocks: true,
   unstubEnvs: true,
-  setupFiles: ['internal-errors', ...(POLYMQ_TEST_STALLS === '1' ? ['stalls'] : [])].map(
+  setupFiles: ['compile-cache', 'internal-errors', ...(POLYMQ_TEST_STALLS === '1' ? ['stalls'] : [])].map(
     (name) => `test/support/harness/${name}.setup.ts`,
   ),
   // A condition that is waited for may take long on a busy machine.
@@ -36,6 +36,10 @@ const shared = {
     NODE_EXTRA_CA_CERTS: '',
   },
 } as const;
+
+/** Node loads the product's source itself. Vitest would transform every module, and turn each use of an import into a call. */
+const SOURCE = new RegExp(`${RegExp.escape(normalizePath(import.meta.dirname))}/src/.*(?<!\\.test)\\.ts$`);
+const LOADED_BY_NODE = { server: { deps: { external: [SOURCE] } } };
 
 /** Tests that depend on the state of V8 or its heap, in a folder whose other files share a process. */
 const ALONE = '{src,test}/**/*.alone.test.ts';
@@ -219,9 +223,6 @@ export default defineConfig({
         include: ['test/deploy/kubernetes/*.test.ts'],
       },
       { name: 'terraform:providers', ...real, include: ['test/deploy/terraform/**/*.test.ts'] },
-    ].map((test) => ({
-      test,
-      plugins: POLYMQ_TEST_BUILT === '1' && !test.name.endsWith(':mocked') ? [builtModules] : [],
-    })),
+    ].map((test) => ({ test: test.name.endsWith(':mocked') ? test : { ...test, ...LOADED_BY_NODE } })),
   },
 });

@@ -1,20 +1,29 @@
-// Replaces the two programs in dist/, the command and the test kit's thread, with a bundle of the compiled modules (ADR-0045).
-// Node takes longer to find, read and link hundreds of files than to run them. The other modules stay in place, for those who import them.
+// `node scripts/build-bundle.js [DIST] [SRC]`: bundles the source into dist/ (ADR-0045).
+// Node takes longer to find, read and link hundreds of files than to run them.
 import { chmodSync, existsSync, readdirSync, realpathSync, writeFileSync } from 'node:fs';
-import { dirname, join, normalize, relative, sep } from 'node:path';
+import { dirname, join, normalize, relative, resolve, sep } from 'node:path';
 import { build } from 'rolldown';
 import { licenceNotices } from './licence-notices.js';
 
-const dist = realpathSync(process.argv[2] ?? 'dist');
+const dist = resolve(process.argv[2] ?? 'dist');
+const src = realpathSync(process.argv[3] ?? join(import.meta.dirname, '../src'));
 
-const PROGRAMS = ['app/main', 'app/testing/thread'];
+/** The files of dist/ that are started or imported by name, with their sources. */
+const ENTRIES = {
+  'app/main': 'app/main',
+  'app/index': 'app/index',
+  'app/testing/thread': 'app/testing/thread',
+  // The images' scripts import these two.
+  'app/health-check': 'app/health-check',
+  'app/kafka-tool': 'connectors/kafka/tools/run-tool',
+};
 
 /** The libraries that a start loads. All others are loaded from node_modules or dist/vendor when they are first used. */
 const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|pino|valibot)(\/|$)/;
 
 /** Each connector is loaded when it is first used, or by a start whose store needs it. */
-const CONNECTORS = readdirSync(join(dist, 'connectors'))
-  .filter((name) => name !== 'kit' && existsSync(join(dist, 'connectors', name, 'protocol.js')))
+const CONNECTORS = readdirSync(join(src, 'connectors'))
+  .filter((name) => name !== 'kit' && existsSync(join(src, 'connectors', name, 'protocol.ts')))
   .sort();
 
 /** What a start imports, step by step. The parts of one step can be loaded without each other. */
@@ -37,8 +46,8 @@ const OWN_CHUNKS = {
   'app/cli/broker/serve': 'serve-command',
 };
 
-const fileOf = (name) => join(dist, `${name}.js`);
-const isLibrary = (file) => !normalize(file).startsWith(dist + sep);
+const fileOf = (name) => join(src, `${name}.ts`);
+const isLibrary = (file) => !normalize(file).startsWith(src + sep);
 
 /**
  * Gives each module of a start a chunk, named after the parts of the first step that import it. Left alone, the bundler
@@ -67,18 +76,18 @@ function chunkName(file, parts) {
   if (parts.length >= COMMON_FROM) return 'connectors-common';
   const name = parts.join('-');
   const isShared =
-    CONNECTORS.includes(name) && !normalize(file).startsWith(join(dist, 'connectors', name) + sep);
+    CONNECTORS.includes(name) && !normalize(file).startsWith(join(src, 'connectors', name) + sep);
   return isShared ? `${name}-shared` : name;
 }
 
-/** Modules find the console, package.json and other files relative to themselves, so each keeps the location of its own file. */
+/** Modules find the console, package.json and other files relative to themselves, so each gets the location in dist/ that it has in src/. */
 const keepLocations = {
   name: 'keep-locations',
   transform: {
     filter: { code: /import\.meta\.(url|dirname)/ },
     handler(code, file) {
-      // The modules that do this are in chunks, and every chunk is one folder below dist/.
-      const path = `../${relative(dist, file).replaceAll(sep, '/')}`;
+      // Every file with such a module is one folder below dist/.
+      const path = `../${relative(src, file).replaceAll(sep, '/').replace(/\.ts$/, '.js')}`;
       return code.replace(/import\.meta\.(url|dirname)/g, (_, field) =>
         field === 'url'
           ? `new URL('${path}', import.meta.url).href`
@@ -108,13 +117,15 @@ const requireNodeModules = {
 
 let chunks;
 const { output } = await build({
-  input: Object.fromEntries(PROGRAMS.map((name) => [name, fileOf(name)])),
-  cwd: dist,
+  input: Object.fromEntries(Object.entries(ENTRIES).map(([name, source]) => [name, fileOf(source)])),
+  cwd: src,
+  tsconfig: false,
+  transform: { typescript: { onlyRemoveTypeImports: true } },
   platform: 'node',
   external: (name, importer) =>
     /^[@a-z][^:]*$/.test(name) && !isLibrary(importer) && !BUNDLED_LIBRARIES.test(name),
   plugins: [keepLocations, requireNodeModules],
-  preserveEntrySignatures: false,
+  preserveEntrySignatures: 'allow-extension',
   output: {
     dir: dist,
     chunkFileNames: 'bundle/[name].js',
@@ -133,4 +144,4 @@ writeFileSync(
   join(dist, 'bundle/LICENSES.txt'),
   licenceNotices(output.flatMap(({ moduleIds }) => moduleIds).filter(isLibrary)).join('\n'),
 );
-chmodSync(fileOf('app/main'), 0o755);
+chmodSync(join(dist, 'app/main.js'), 0o755);

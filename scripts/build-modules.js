@@ -1,9 +1,9 @@
-// `node scripts/build-modules.js [DIST] [SRC]`: compiles each source file to one module. It does not check the types.
+// `node scripts/build-modules.js DIST SRC`: compiles each source file of an earlier release to one module, so that tests can import its codecs.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { minifySync, transformSync } from 'rolldown/utils';
 
-const [dist = 'dist', src = join(import.meta.dirname, '../src')] = process.argv.slice(2);
+const [dist, src] = process.argv.slice(2);
 
 const WITHOUT_TYPES = {
   tsconfig: false,

@@ -1,7 +1,4 @@
-// `npm run build [-- --declarations]`
-import { parseArgs } from 'node:util';
-import { addDeclarations, compile } from './compile.js';
+// `npm run build`
+import { compile } from './compile.js';
 
-const { values } = parseArgs({ options: { declarations: { type: 'boolean' } } });
-
-process.exitCode = compile() && (!values.declarations || addDeclarations()) ? 0 : 1;
+process.exitCode = compile() ? 0 : 1;

@@ -5,9 +5,6 @@ import { once } from 'node:events';
 /** These tools allocate much that is soon garbage. */
 const env = { ...process.env, NODE_OPTIONS: `${process.env.NODE_OPTIONS ?? ''} --max-semi-space-size=64` };
 
-/** TypeScript 7 is several times as fast. ESLint and the build still need the API of version 6. */
-const TSC = 'node node_modules/@typescript/native/bin/tsc';
-
 /** The longest comes first. */
 const CHECKS = {
   // One process, because each would load the types of the whole project.
@@ -16,8 +13,7 @@ const CHECKS = {
   layers:
     'depcruise --config .dependency-cruiser.cjs --output-type err src test bench scripts web && node scripts/check-cycles.js',
   unused: 'knip',
-  // `npm pack` writes declarations, which fails for a type that has no exported name.
-  types: `${TSC} --noEmit --declaration && ${TSC} --noEmit -p web`,
+  types: 'tsc && tsc -p web',
   format: 'oxfmt --check',
 };
 

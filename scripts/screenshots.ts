@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { chromium } from 'playwright-core';
-import { startPolymq } from '../src/app/index.ts';
+import { startPolymq } from '../src/app/start.ts';
 import { consoleViews, DESKTOP, PHONE, showView } from '../test/support/console/console-pages.ts';
 import { AdminApi } from '../test/support/protocol-helpers/admin-api.ts';
 import { program } from '../test/support/harness/foreign.ts';

@@ -10,7 +10,7 @@ interface VitestOptions {
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Tests use the build, which loads and runs faster than the sources. */
+/** Brokers that tests start as processes use the build, which loads faster than the sources. */
 export function buildForTests(): void {
   if (!isBuilt() && !compile())
     console.log('The build failed, so the broker under test runs from its sources.');
@@ -42,7 +42,6 @@ export async function runVitest(args: readonly string[], options: VitestOptions 
       cwd: root,
       stdio: ['ignore', 'inherit', 'inherit'],
       env: {
-        POLYMQ_TEST_BUILT: isBuilt() ? '1' : '0',
         ...process.env,
         ...env,
         POLYMQ_TEST_COUNTS: countsFile,

@@ -1,5 +1,5 @@
 // The broker under test. It runs in a process of its own, so that its CPU time excludes the client's.
-import { startPolymq, type RunningBroker } from '../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../src/app/start.ts';
 import type { BrokerReport, BrokerRequest } from './broker-process.ts';
 
 let running: RunningBroker | undefined;

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
-import type * as Polymq from '../../src/app/index.ts';
+import type * as Polymq from '../../src/app/start.ts';
 import type { ChannelName } from '../../src/core/channel-name.ts';
 import { longestTurn } from './turns.ts';
 

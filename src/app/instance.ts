@@ -5,20 +5,21 @@ import type { Address } from '../connectors/kit/connector.ts';
 import type { InitScript } from '../connectors/kit/lifetime.ts';
 import type { CoreLimits } from '../core/core-context.ts';
 import { BrokerError } from '../core/errors.ts';
+import type { OwnBroker } from '../core/own-broker.ts';
 import type { Journal } from '../core/ports/journal.ts';
 import type { MessageEvents } from '../core/ports/observer.ts';
+import type { Placement } from '../core/ports/placement.ts';
 import type { Phase } from '../ops/health.ts';
 import type { TestApi } from '../ops/test-api/test-api.ts';
 import type { ConfigWatch } from './reload/config-watch.ts';
-import type { PublicBroker, PublicPlacement } from './released-names.ts';
 import type { Config } from './settings.ts';
 
 export interface RunningBroker {
-  readonly broker: PublicBroker;
+  readonly broker: OwnBroker;
   /** What happens to messages on this node. */
   readonly events: MessageEvents;
   /** In a cluster with several partitions: tells which channels this node leads. */
-  readonly placement?: PublicPlacement | undefined;
+  readonly placement?: Placement | undefined;
   /** Present with `TEST_API_ENABLE`. */
   readonly testApi?: TestApi | undefined;
   /** The init scripts with their results. Absent in a cluster. */

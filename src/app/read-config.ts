@@ -20,13 +20,14 @@ import {
   readKubemqAliases,
 } from './kubemq/read-variables.ts';
 import { readMounts, volumeWarnings } from './kubemq/volume.ts';
-import { valueAt, DESCRIPTORS } from './serving/connectors.ts';
+import { DESCRIPTORS } from './serving/connectors.ts';
 import { memoryDefaults } from './process/memory-limit.ts';
 import { givenValue, profileSources, withRelaxedSettings } from './profile.ts';
 import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.ts';
 import { disagreeingNames } from './setting-names.ts';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.ts';
 import type { Environment } from '../input/files/variables.ts';
+import { objectSource } from '../ops/config/object-source.ts';
 import { readValue } from '../ops/config/read-value.ts';
 
 export interface ConfigInput {
@@ -130,12 +131,7 @@ type Overrides<T> = T extends readonly unknown[]
 
 /** Defaults with `overrides` on top; no variable or file is read. Throws ConfigError. */
 export function configFrom(overrides: ConfigOverrides): Config {
-  const values = new Map<string, unknown>();
-  for (const { key, path } of SETTINGS) {
-    const value = valueAt(overrides, path);
-    if (value !== undefined) values.set(key, value);
-  }
-  return configOfSources([valuesSource('flag', values)]);
+  return configOfSources([objectSource(overrides, SETTINGS)]);
 }
 
 /** The defaults of the chosen profile with `given` on top, of which the first wins. Throws ConfigError. */

@@ -3,6 +3,7 @@ import type { Address } from '../connectors/kit/connector.ts';
 import { applyOrFail } from '../connectors/kit/declaration-steps.ts';
 import type { InitProgress, InitScript } from '../connectors/kit/lifetime.ts';
 import { openBroker, type OpenBroker } from '../core/broker.ts';
+import type { OwnBroker } from '../core/own-broker.ts';
 import type { Journal } from '../core/ports/journal.ts';
 import type { MessageEvents } from '../core/ports/observer.ts';
 import { NO_DEFINITIONS, type Definitions } from '../core/recovery/definitions.ts';
@@ -16,7 +17,6 @@ import { started, type Instance, type InstanceParts, type RunningBroker } from '
 import { isNewStore, openJournal } from './store/journal.ts';
 import { hasDeclarations } from './serving/connectors.ts';
 import { Lifecycle, type Stage } from './serving/lifecycle.ts';
-import { withReleasedNames, type PublicBroker } from './released-names.ts';
 import type { ApiSources } from './serving/api-port.ts';
 import { Serving } from './serving/serving.ts';
 import type { Config } from './settings.ts';
@@ -66,8 +66,8 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     );
   }
 
-  get broker(): PublicBroker {
-    return withReleasedNames(started(this.#broker));
+  get broker(): OwnBroker {
+    return started(this.#broker);
   }
 
   get events(): MessageEvents {

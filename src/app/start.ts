@@ -1,10 +1,11 @@
 import { SystemClock, type Clock } from '../base/clock.ts';
 import { SystemIds, type IdSource } from '../base/ids.ts';
 import { silentLog, type Log } from '../base/log.ts';
+import type { CoreLimits } from '../core/core-context.ts';
+import type { Journal } from '../core/ports/journal.ts';
 import type { Instance, InstanceParts, RunningBroker } from './instance.ts';
 import { explainListenFailure } from './serving/listen-failure.ts';
 import { configFrom, type ConfigOverrides } from './read-config.ts';
-import { journalOf, limitsOf, type PublicJournal, type PublicLimits } from './released-names.ts';
 import { SingleNodeRoot } from './single-node-root.ts';
 
 export type { Instance, RunningBroker } from './instance.ts';
@@ -19,24 +20,25 @@ export interface StartOptions {
   /** Default: silent. */
   readonly log?: Log;
   /** Replaces the journal that `config.store` describes. The broker closes it. */
-  readonly journal?: PublicJournal;
+  readonly journal?: Journal;
   /** Overrides the core's limits for this machine. */
-  readonly limits?: PublicLimits;
+  readonly limits?: Partial<CoreLimits>;
 }
 
 /** Starts a broker in this process, without reading flags, environment or files. Rejects when any part cannot start. */
 export async function startPolymq(options: StartOptions = {}): Promise<RunningBroker> {
-  const clock = options.clock ?? new SystemClock();
-  const config = configFrom(options.config ?? {});
-  const log = options.log ?? silentLog;
+  const { config, clock = new SystemClock(), clusterClock, ids, log, journal, limits, ...others } = options;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new TypeError(`startPolymq has no option '${unknown}'. Settings belong in \`config\``);
   const instance = createInstance({
-    config,
+    config: configFrom(config ?? {}),
     clock,
-    clusterClock: options.clusterClock ?? clock,
-    ids: options.ids ?? new SystemIds(),
-    log,
-    journal: options.journal && journalOf(options.journal),
-    limits: limitsOf(options.limits),
+    clusterClock: clusterClock ?? clock,
+    ids: ids ?? new SystemIds(),
+    log: log ?? silentLog,
+    journal,
+    limits,
   });
   return instance.start();
 }

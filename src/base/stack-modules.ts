@@ -6,7 +6,7 @@ import { SystemClock } from './clock.ts';
 type ModuleStart = readonly [line: number, module: string];
 
 /** The comment that the bundler puts in front of each module. */
-const MODULE_COMMENT = /^\/\/ (\S+)\.[cm]?js$/;
+const MODULE_COMMENT = /^\/\/ (\S+)\.[cm]?[jt]s$/;
 const chunks = new Map<string, readonly ModuleStart[]>();
 
 /** Not the start of the process, which `npm start` may have followed with a build. */

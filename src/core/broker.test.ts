@@ -57,7 +57,7 @@ describe("the core's limits", () => {
       batchMax: 2,
       batchBytesMax: 15,
       queuesMax: 1,
-      subChannelsMax: 1,
+      messageGroupsMax: 1,
       waitersMax: 1,
       consumersMax: 1,
     });

@@ -61,7 +61,7 @@ export interface CoreLimits {
   readonly batchBytesMax: number;
   readonly queuesMax: number;
   /** Message groups of all queues together. */
-  readonly subChannelsMax: number;
+  readonly messageGroupsMax: number;
   /** Locked message groups of all queues together. */
   readonly groupLocksMax: number;
   /** Message groups with a state, of all queues together. */
@@ -113,7 +113,7 @@ export const DEFAULT_CORE_LIMITS: CoreLimits = {
   batchMax: 10_000,
   batchBytesMax: 256 * 1024 * 1024,
   queuesMax: 1_000_000,
-  subChannelsMax: 5_000_000,
+  messageGroupsMax: 5_000_000,
   groupLocksMax: 100_000,
   groupStatesMax: 1_000_000,
   waitersMax: 100_000,

@@ -12,28 +12,20 @@ const SAMPLES_WITHOUT_PAUSE_MAX = 100;
 
 type Read = () => number | readonly MetricSample[];
 
-/** A name without the prefix `polymq_`, or that name and the alias under which version 0.1.0 has the metric as a gauge. */
-export type MetricName = string | readonly [name: string, alias: string];
-
-/** The metrics of one broker. Their values are plain numbers that the broker keeps anyway, and a scrape reads them. */
+/** The metrics of one broker. Their values are plain numbers that the broker keeps anyway, and a scrape reads them. Names are given without `polymq_`. */
 export class MetricSet {
   readonly #readers: (() => MetricFamily)[] = [];
 
-  gauge(name: MetricName, help: string, read: Read): void {
+  gauge(name: string, help: string, read: Read): void {
     this.#add('gauge', name, help, read);
   }
 
-  counter(name: MetricName, help: string, read: Read): void {
+  counter(name: string, help: string, read: Read): void {
     this.#add('counter', name, help, read);
   }
 
   histogram(name: string, help: string, read: Read): void {
     this.#add('histogram', name, help, read);
-  }
-
-  /** Keeps a gauge of version 0.1.0 that the metric `name` replaces. */
-  alias(alias: string, name: string, read: Read): void {
-    this.#add('gauge', alias, `Older form of polymq_${name}.`, read);
   }
 
   /** Reads every value at once, and then formats these metrics and `more` in slices. The first call loads prom-client. */
@@ -50,15 +42,13 @@ export class MetricSet {
     return `${texts.join('\n\n')}\n`;
   }
 
-  #add(type: MetricFamily['type'], names: MetricName, help: string, read: Read): void {
-    const [name, alias] = typeof names === 'string' ? [names] : names;
+  #add(type: MetricFamily['type'], name: string, help: string, read: Read): void {
     const samples = (): readonly MetricSample[] => {
       const value = read();
       return typeof value === 'number' ? [{ value }] : value;
     };
     const current = type === 'gauge' ? samples : neverFalling(samples);
     this.#readers.push(() => ({ name: `polymq_${name}`, help, type, samples: current() }));
-    if (alias !== undefined) this.alias(alias, name, read);
   }
 }
 

@@ -98,7 +98,7 @@ function shared(scrape: () => Promise<string>): () => Promise<string> {
 
 function brokerMetrics(metrics: MetricSet, stats: () => BrokerStats): void {
   metrics.gauge(
-    ['message_groups', 'sub_channels'],
+    'message_groups',
     'Number of message groups (FIFO groups and ordering keys) in all queues.',
     () => stats().subChannels,
   );
@@ -117,19 +117,19 @@ function brokerMetrics(metrics: MetricSet, stats: () => BrokerStats): void {
     'Total size in bytes of stored messages and events. A body shared by several subscriptions counts once for each.',
     () => stats().liveBytes,
   );
-  metrics.counter(['checkpoints_total', 'checkpoints'], 'Checkpoints written.', () => stats().checkpoints);
+  metrics.counter('checkpoints_total', 'Checkpoints written.', () => stats().checkpoints);
   metrics.counter(
-    ['compacted_bytes_total', 'cleaned_bytes'],
+    'compacted_bytes_total',
     'Bytes of live data that journal compaction rewrote.',
     () => stats().cleanedBytes,
   );
   metrics.counter(
-    ['damaged_messages_total', 'damaged_messages'],
+    'damaged_messages_total',
     'Messages that were set aside because their stored bytes are damaged.',
     () => stats().damagedMessages ?? 0,
   );
   metrics.gauge(
-    ['resource_alarm', 'sends_refused'],
+    'resource_alarm',
     '1 while the broker rejects sends because disk space or memory is low, otherwise 0.',
     () => Number(stats().resourceAlarm !== undefined),
   );
@@ -150,23 +150,15 @@ function brokerMetrics(metrics: MetricSet, stats: () => BrokerStats): void {
 
 function journalMetrics(metrics: MetricSet, { journal, cluster }: MetricsSources): void {
   const stats = (): JournalStats => journal.stats();
+  metrics.counter('journal_entries_total', 'Entries appended to the journal.', () => stats().entries);
+  metrics.counter('journal_appended_bytes_total', 'Bytes appended to the journal.', () => stats().bytes);
   metrics.counter(
-    ['journal_entries_total', 'journal_entries'],
-    'Entries appended to the journal.',
-    () => stats().entries,
-  );
-  metrics.counter(
-    ['journal_appended_bytes_total', 'journal_appended_bytes'],
-    'Bytes appended to the journal.',
-    () => stats().bytes,
-  );
-  metrics.counter(
-    ['journal_commits_total', 'journal_groups'],
+    'journal_commits_total',
     'Journal commits. One commit writes a group of entries.',
     () => stats().groups,
   );
   metrics.counter(
-    ['journal_syncs_total', 'journal_syncs'],
+    'journal_syncs_total',
     'Journal commits that were synced to disk or stored in NATS.',
     () => stats().syncs,
   );
@@ -174,11 +166,6 @@ function journalMetrics(metrics: MetricSet, { journal, cluster }: MetricsSources
     'journal_commit_duration_seconds',
     'Duration of journal commits, including the sync to disk or the wait for NATS.',
     () => (stats().commitDurations ?? new DurationHistogram()).samples(),
-  );
-  metrics.alias(
-    'journal_commit_seconds',
-    'journal_commit_duration_seconds_sum',
-    () => stats().commitMsTotal / 1000,
   );
   metrics.gauge(
     'journal_commit_seconds_max',
@@ -229,21 +216,21 @@ function connectorMetrics(metrics: MetricSet, statuses: () => readonly NamedStat
   );
   metrics.gauge(
     'connector_count',
-    'Statistics of each connector, such as its open streams. For running totals, use polymq_connector_events_total.',
-    each((connector, { counters }) =>
-      Object.entries(counters).map(([counter, value]) => ({ labels: { connector, counter }, value })),
+    'Current numbers of each connector, such as its open streams.',
+    each((connector, { counters, gauges = [] }) =>
+      Object.entries(counters)
+        .filter(([name]) => gauges.includes(name))
+        .map(([counter, value]) => ({ labels: { connector, counter }, value })),
     ),
   );
 }
 
 function securityMetrics(metrics: MetricSet, stats: () => SecurityStats): void {
-  metrics.counter(
-    ['access_refused_total', 'access_refused'],
-    'Operations that the access policy denied.',
-    () => stats().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
+  metrics.counter('access_refused_total', 'Operations that the access policy denied.', () =>
+    stats().refusals.map(({ kind, access, count }) => ({ labels: { kind, access }, value: count })),
   );
   metrics.counter(
-    ['tokens_refused_total', 'tokens_refused'],
+    'tokens_refused_total',
     'Tokens that were rejected as invalid or expired.',
     () => stats().tokensRefused ?? [],
   );

@@ -2,7 +2,7 @@ import { monitorEventLoopDelay, type ELDHistogram } from 'node:perf_hooks';
 import { memoryUsage } from '../base/memory/usage.ts';
 import { clusterHealthMetrics } from './cluster-health-metrics.ts';
 import type { ClusterPartition, ClusterStatus } from './cluster-status.ts';
-import type { MetricName, MetricSet } from './metric-set.ts';
+import type { MetricSet } from './metric-set.ts';
 
 /** Each sample wakes an idle process. Node.js records the time between samples, so this interval is subtracted from it. */
 const LOOP_SAMPLE_MS = 40;
@@ -22,7 +22,7 @@ export function clusterMetrics(metrics: MetricSet, status: () => ClusterStatus):
     })),
   );
   metrics.gauge(
-    ['cluster_controller_leader', 'cluster_owner'],
+    'cluster_controller_leader',
     '1 if this node leads the controller partition (partition 0), otherwise 0.',
     () => (status().leaseLeftMs === undefined ? 0 : 1),
   );
@@ -61,7 +61,7 @@ export function clusterMetrics(metrics: MetricSet, status: () => ClusterStatus):
 /** Each node reports only the partitions that it leads or follows, so a sum over all nodes counts nothing twice. */
 function partitionMetrics(metrics: MetricSet, status: () => ClusterStatus): void {
   const perLedPartition = (
-    name: MetricName,
+    name: string,
     help: string,
     read: (partition: ClusterPartition) => number | undefined,
   ): void =>
@@ -87,7 +87,7 @@ function partitionMetrics(metrics: MetricSet, status: () => ClusterStatus): void
     (one) => one.channels,
   );
   perLedPartition(
-    ['partition_outbox_messages', 'partition_letters'],
+    'partition_outbox_messages',
     'Number of outbox messages in this partition that wait for delivery to other partitions.',
     (one) => one.letters,
   );
@@ -104,7 +104,7 @@ function partitionMetrics(metrics: MetricSet, status: () => ClusterStatus): void
     },
   );
   metrics.gauge(
-    ['partitions_without_leader', 'partitions_unowned'],
+    'partitions_without_leader',
     'Number of partitions without a leader, as seen by this node.',
     () => status().partitions?.filter(({ owner }) => owner === undefined).length ?? 0,
   );
@@ -127,7 +127,7 @@ export function processMetrics(metrics: MetricSet, delay: ELDHistogram, version:
     },
   );
   metrics.counter(
-    ['process_cpu_seconds_total', 'process_cpu_seconds'],
+    'process_cpu_seconds_total',
     'CPU time in seconds (user and system) used since the process started.',
     () => {
       const { user, system } = process.cpuUsage();

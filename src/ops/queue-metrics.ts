@@ -190,12 +190,9 @@ export class QueueMetrics {
       'Queue messages that were sent, delivered, acknowledged, expired or dead-lettered, and the dead letters of share groups.',
       () => byEvent((event) => this.#events.get(event) ?? 0),
     );
-    metrics.alias('messages_since_start', 'message_events_total', () => byEvent(sum));
     metrics.gauge('consumers', 'Number of consumers on all queues.', () => sum('consumers'));
-    metrics.gauge(
-      ['long_polls', 'waiters'],
-      'Number of receive requests that are waiting for a message.',
-      () => sum('waiters'),
+    metrics.gauge('long_polls', 'Number of receive requests that are waiting for a message.', () =>
+      sum('waiters'),
     );
     const help = `Number of messages in each of the ${QUEUES_WITH_GAUGES_MAX} longest queues, by state.`;
     metrics.gauge('queue_messages', help, () =>

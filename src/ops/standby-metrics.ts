@@ -28,12 +28,12 @@ export function createStandbyMetrics({
     () => forwarded().open,
   );
   metrics.counter(
-    ['forwarded_connections_total', 'forwarded_connections_since_start'],
+    'forwarded_connections_total',
     'Connections that this node forwarded to the leader.',
     () => forwarded().total,
   );
   metrics.counter(
-    ['forwarded_connections_refused_total', 'forwarded_connections_refused'],
+    'forwarded_connections_refused_total',
     'Connections that this node closed because it found no leader in time.',
     () => forwarded().refused,
   );

@@ -1,6 +1,6 @@
 import { ChangeMessageVisibilityCommand, DeleteMessageBatchCommand } from '@aws-sdk/client-sqs';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { MemoryJournal } from '../../src/journal/memory/index.ts';
 import { SdkClients } from '../support/protocol-helpers/sdk-clients.ts';
 import { startServer } from '../support/broker/server.ts';

@@ -3,7 +3,7 @@ import { connect as connectTcp } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { connect as connectAmqp, type Channel } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { silentLog, type Log } from '../../src/base/log.ts';
 import { TestAuthority } from '../support/harness/certificates.ts';
 import { NativeClient } from '../support/protocol-helpers/native-client.ts';

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { connect } from 'amqplib';
 import rhea, { type Delivery } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { nextTurn } from '../../src/base/turn.ts';
 import type { ChannelName } from '../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../src/journal/memory/index.ts';

@@ -1,6 +1,6 @@
 import { CreateQueueCommand, SendMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import {
   createMemoryJournal,
   type MemoryFaults,

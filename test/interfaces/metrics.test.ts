@@ -115,24 +115,21 @@ describe('metrics', () => {
     expect(valueOf(text, 'polymq_messages{state="ready"}')).toBe(7);
     expect(valueOf(text, 'polymq_messages{state="in_flight"}')).toBe(4);
     expect(valueOf(text, 'polymq_messages_bytes')).toBe(20);
-    expect(valueOf(text, 'polymq_messages_since_start{event="dead_lettered"}')).toBe(2);
     expect(valueOf(text, 'polymq_queue_messages{queue="sqs.b",state="ready"}')).toBe(4);
   });
 
   it('shows journal, space, connectors, process and build', async () => {
     const text = await metricsOf(new Map()).render();
-    expect(valueOf(text, 'polymq_journal_syncs')).toBe(4);
-    expect(valueOf(text, 'polymq_journal_commit_seconds')).toBe(0.006);
+    expect(valueOf(text, 'polymq_journal_syncs_total')).toBe(4);
     expect(valueOf(text, 'polymq_store_low')).toBe(1);
     expect(valueOf(text, 'polymq_store_referenced_bytes')).toBe(6);
-    expect(valueOf(text, 'polymq_sends_refused')).toBe(1);
-    expect(valueOf(text, 'polymq_sub_channels')).toBe(2);
+    expect(valueOf(text, 'polymq_resource_alarm')).toBe(1);
+    expect(valueOf(text, 'polymq_message_groups')).toBe(2);
     expect(valueOf(text, 'polymq_connector_connections{connector="aws"}')).toBe(2);
-    expect(valueOf(text, 'polymq_access_refused{kind="queue",access="read"}')).toBe(7);
-    expect(valueOf(text, 'polymq_tokens_refused')).toBe(6);
+    expect(valueOf(text, 'polymq_access_refused_total{kind="queue",access="read"}')).toBe(7);
+    expect(valueOf(text, 'polymq_tokens_refused_total')).toBe(6);
     expect(text).toContain('# TYPE own_seconds histogram');
     expect(valueOf(text, 'own_seconds_bucket{le="1"}')).toBe(3);
-    expect(valueOf(text, 'polymq_connector_count{connector="aws",counter="requests"}')).toBe(8);
     expect(valueOf(text, 'polymq_process_memory_bytes{kind="rss"}')).toBeGreaterThan(1_000_000);
     expect(text).toContain('polymq_build_info{version="1.2.3",node="');
     expect(valueOf(text, 'polymq_event_loop_delay_seconds{quantile="1"}')).toBeGreaterThanOrEqual(0);
@@ -147,14 +144,15 @@ describe('metrics', () => {
     expect(text).toContain(`polymq_queue_messages{queue="q.${QUEUES_WITH_GAUGES_MAX + 4}"`);
   });
 
-  it('has counters and histograms, and keeps the gauges of version 0.1.0 beside them', async () => {
+  it('has counters and histograms, and shows each value under one name', async () => {
     const text = await metricsOf(new Map([['sqs.a', 3]])).render();
     const types = [...text.matchAll(/^# TYPE (\S+) (\S+)$/gm)];
     for (const [, name = '', type] of types) expect(type === 'counter', name).toBe(name.endsWith('_total'));
-    expect(text).toContain('# TYPE polymq_journal_groups gauge');
     expect(valueOf(text, 'polymq_journal_commits_total')).toBe(3);
     expect(valueOf(text, 'polymq_message_events_total{event="sent"}')).toBe(109);
-    expect(valueOf(text, 'polymq_messages_since_start{event="sent"}')).toBe(9);
+    expect(text.match(/^polymq_connector_count.*/gm)).toEqual([
+      'polymq_connector_count{connector="aws",counter="open_streams"} 2',
+    ]);
     expect(text.match(/^polymq_connector_events_total.*/gm)).toEqual([
       'polymq_connector_events_total{connector="aws",event="requests"} 8',
       'polymq_connector_events_total{connector="aws",event="errors"} 1',

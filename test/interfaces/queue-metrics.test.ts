@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { ManualClock } from '../../src/base/clock.ts';
 import type { Broker } from '../../src/core/broker-api.ts';
 import { channelName } from '../../src/core/channel-name.ts';

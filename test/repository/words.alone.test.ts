@@ -34,23 +34,18 @@ const OLDER_WORDS: readonly (readonly [pattern: string, use: string])[] = [
   ['anew', 'again'],
 ];
 
-/** Released, stored and wire names, which cannot change. They are allowed in every file, in exactly this spelling. */
+/** Stored and wire names, and those that the manual shows, which cannot change. They are allowed in every file, in exactly this spelling. */
 const FIXED_NAMES: Readonly<Record<string, string>> = {
   subChannelMarks: 'a stored queue setting',
-  subChannelsMax: 'a limit in the options of `startPolymq`',
   subChannels: 'a stored queue setting, and a field of the stats',
   perSubChannelMax: 'a field of a receive request',
-  sub_channels: 'a metric',
-  partition_letters: 'a metric',
   "'at-home'": "a queue of the simulation, whose name decides each seed's placement",
-  "at: 'home'": 'the released value of `ON_CONTROLLER`',
+  "at: 'home'": 'the value of `ON_CONTROLLER` between nodes',
   use_local_subchannel_pool: "an option of gRPC's clients",
 };
 
 /** Files that must spell out older names. */
 const EXEMPT_FILES: Readonly<Record<string, string>> = {
-  'src/app/released-names.ts': 'It keeps the released names working.',
-  'src/app/released-names.test.ts': 'It uses the released names.',
   'src/app/import/terraform/shown.ts': "It reads the field `deposed` of Terraform's state.",
   'CHANGELOG.md': 'It says what was renamed.',
   [relative(root, import.meta.filename).replaceAll('\\', '/')]: 'It lists the words.',

@@ -1,7 +1,7 @@
 /* A denial that names a host, on every listener. Under `npm run test:cluster`, the connections and calls are forwarded between nodes. */
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { attempt, ENTRANCES, type Person } from '../clients/security/entrances.ts';
 import { startServer, urlOf } from '../support/broker/server.ts';
 import { logInWithPlain } from '../support/protocol-helpers/kafka-logins.ts';

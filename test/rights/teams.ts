@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import type { RunningBroker } from '../../src/app/index.ts';
+import type { RunningBroker } from '../../src/app/start.ts';
 import { startServer } from '../support/broker/server.ts';
 import { temporaryFolder } from '../support/harness/folder.ts';
 

@@ -1,4 +1,4 @@
-// Runs consecutive seeds of some simulations, and goes on after a failure. run.ts compiles and starts this program.
+// Runs consecutive seeds of some simulations, and goes on after a failure. run.ts starts this program.
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { report, type Counts } from '../../scripts/counts.ts';

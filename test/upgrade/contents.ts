@@ -1,6 +1,6 @@
 import { describe, it } from 'vitest';
 import { SystemClock, type Clock } from '../../src/base/clock.ts';
-import type { RunningBroker, StartOptions } from '../../src/app/index.ts';
+import type { RunningBroker, StartOptions } from '../../src/app/start.ts';
 import { AmqpCarried } from '../support/stored-samples/amqp.ts';
 import { AwsCarried } from '../support/stored-samples/aws.ts';
 import type { Carried } from '../support/stored-samples/contents.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../src/app/start.ts';
 import { configFrom } from '../../src/app/read-config.ts';
 import { importStore } from '../../src/app/store/stopped-store.ts';
 import { SystemIds } from '../../src/base/ids.ts';

@@ -1,11 +1,8 @@
 import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { constants } from 'node:zlib';
-import { textEntry } from '../entries.ts';
 import { embeddedBroker, stagePayload, type Payload } from '../payload.ts';
 import { ROOT, VERSION } from '../stage.ts';
 import { missingTool, runTool, type NodeRuntime, type PackageFolders, type PackageStep } from '../step.ts';
-import { zip } from '../zip.ts';
 
 /** Keeps the SDK from calling Microsoft, changing the user's profile and leaving build servers behind. */
 export const DOTNET_ENVIRONMENT = {
@@ -41,18 +38,4 @@ export function buildNugetPackage(
   for (const { name, bytes } of embeddedBroker(payload, runtimes, 'broker/'))
     writeFileSync(join(project, name), bytes);
   runTool(project, [dotnet, 'pack', '--output', output, `-p:Version=${VERSION}`], DOTNET_ENVIRONMENT);
-  for (const { platform } of runtimes) writeAlias(output, `Polymq.Testing.${platform}`);
-}
-
-/** Projects of earlier releases refer to the package by an id with their platform. */
-function writeAlias(output: string, id: string): void {
-  const nuspec = textEntry(
-    `${id}.nuspec`,
-    '<package xmlns="http://schemas.microsoft.com/packaging/2013/05/nuspec.xsd"><metadata>',
-    `<id>${id}</id><version>${VERSION}</version><authors>Polymq</authors>`,
-    '<description>An older name of Polymq.Testing.</description>',
-    `<dependencies><dependency id="Polymq.Testing" version="[${VERSION}]" include="all" /></dependencies>`,
-    '</metadata></package>',
-  );
-  writeFileSync(join(output, `${id}.${VERSION}.nupkg`), zip([nuspec], constants.Z_BEST_SPEED));
 }

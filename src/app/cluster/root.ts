@@ -15,6 +15,8 @@ import { openBroker } from '../../core/broker.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { MessageEvents } from '../../core/ports/observer.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
+import type { Placement } from '../../core/ports/placement.ts';
 import type { Phase } from '../../ops/health.ts';
 import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.ts';
 import {
@@ -26,12 +28,6 @@ import {
 } from '../instance.ts';
 import { Lifecycle, type Stage } from '../serving/lifecycle.ts';
 import { advertisedEndpoints } from '../serving/listeners.ts';
-import {
-  publicPlacement,
-  withReleasedNames,
-  type PublicBroker,
-  type PublicPlacement,
-} from '../released-names.ts';
 import { Serving } from '../serving/serving.ts';
 import type { Config } from '../settings.ts';
 import { leaderSources, nodeSources } from './api-sources.ts';
@@ -153,12 +149,12 @@ export class ClusterRoot implements Instance, RunningBroker {
     );
   }
 
-  get broker(): PublicBroker {
-    return withReleasedNames(started(this.#node ?? this.#controller).broker);
+  get broker(): OwnBroker {
+    return started(this.#node ?? this.#controller).broker;
   }
 
-  get placement(): PublicPlacement | undefined {
-    return this.#node && publicPlacement(this.#node.placement);
+  get placement(): Placement | undefined {
+    return this.#node?.placement;
   }
 
   /** The partitions that this node serves now. */

@@ -130,7 +130,7 @@ describe('the target', () => {
   });
 
   it('stores nothing of a batch in which one message is refused', async () => {
-    const p = await waiting({ limits: { subChannelsMax: 1 } });
+    const p = await waiting({ limits: { messageGroupsMax: 1 } });
     await p.at(2).send([message('q.g.held', 'held')]);
     void p.at(1).send([message('q.g.next', 'd')]);
     const before = p.at(2).stats();

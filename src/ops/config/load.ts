@@ -7,13 +7,11 @@ import type { Source, SourceName } from './source.ts';
 /** The configuration cannot be used: one line per problem, each naming its setting. */
 export class ConfigError extends Error {
   readonly problems: readonly string[];
-  /** The older name of `problems`. */
-  readonly faults: readonly string[];
 
   constructor(failures: readonly string[]) {
     super(failures.join('\n'));
     this.name = 'ConfigError';
-    this.problems = this.faults = failures;
+    this.problems = failures;
   }
 }
 

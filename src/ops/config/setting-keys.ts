@@ -1,4 +1,6 @@
-import { closestName, folded, likelyName } from '../../input/files/suggest.ts';
+import { printableKey } from '../../input/files/conform.ts';
+import type { Path } from '../../input/files/problem.ts';
+import { closestName, didYouMean, folded, likelyName } from '../../input/files/suggest.ts';
 import type { Setting } from './setting.ts';
 
 /** Suggestions in one message. */
@@ -53,6 +55,17 @@ export class SettingKeys {
     // A dotted or a variable-style key is compared as a whole.
     return (/[._]/.test(name) ? closestName(key, all) : undefined) ?? (similar && full(similar));
   }
+}
+
+/** The message for a key that is neither a setting nor a group of them. */
+export function unknownKey(above: Path, name: string, value: unknown, keys: SettingKeys): string {
+  const group = above.join('.');
+  const meant = keys.meantBy(group, printableKey(name).replace(/[:= ]…$/, ''));
+  // In `{ password: abc,def }` and `{ password:abc }`, the unknown key is part of a secret.
+  if (value === null && (meant === undefined || printableKey(name) !== name))
+    return `${group === '' ? 'the file' : group} has an unknown key without a value. Put a space after each colon, and put values that contain a comma in quotes`;
+  const known = `. ${group === '' ? 'The top-level keys' : `The keys of ${group}`} are ${keys.namesIn(group).join(', ')}`;
+  return `${[...above, printableKey(name)].join('.')} is not a setting${meant === undefined ? known : didYouMean(meant)}`;
 }
 
 function groupsOf(key: string): string[] {

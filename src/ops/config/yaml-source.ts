@@ -1,14 +1,13 @@
 import { dirname, resolve } from 'node:path';
-import { printableKey } from '../../input/files/conform.ts';
 import { importHintOf, KUBEMQ_CONFIG, otherFormatOf } from '../../input/files/other-formats.ts';
 import { ContentError, fileAndLine, textOfPath, type Path } from '../../input/files/problem.ts';
 import { asText } from '../../input/files/scalars.ts';
-import { closestName, didYouMean } from '../../input/files/suggest.ts';
+import { closestName } from '../../input/files/suggest.ts';
 import { expandVariables, type Environment } from '../../input/files/variables.ts';
 import { parseYaml, type YamlDocument } from '../../input/files/yaml.ts';
 import { isTable } from '../../input/schemas/read.ts';
 import type { NamedValue } from './rival-names.ts';
-import { SettingKeys } from './setting-keys.ts';
+import { SettingKeys, unknownKey } from './setting-keys.ts';
 import type { Setting } from './setting.ts';
 import { sourceWithNames, type Source } from './source.ts';
 
@@ -112,14 +111,4 @@ function hasGroups(value: unknown, keys: SettingKeys): boolean {
 function isHolder(name: string, document: YamlDocument, keys: SettingKeys): boolean {
   if (/^(x-|\.)/i.test(name)) return true;
   return document.anchorHolders.has(name) && closestName(name, keys.namesIn('')) === undefined;
-}
-
-function unknownKey(above: Path, name: string, value: unknown, keys: SettingKeys): string {
-  const group = above.join('.');
-  const meant = keys.meantBy(group, printableKey(name).replace(/[:= ]…$/, ''));
-  // In `{ password: abc,def }` and `{ password:abc }`, the unknown key is part of a secret.
-  if (value === null && (meant === undefined || printableKey(name) !== name))
-    return `${group === '' ? 'the file' : group} has an unknown key without a value. Put a space after each colon, and put values that contain a comma in quotes`;
-  const known = `. ${group === '' ? 'The top-level keys' : `The keys of ${group}`} are ${keys.namesIn(group).join(', ')}`;
-  return `${[...above, printableKey(name)].join('.')} is not a setting${meant === undefined ? known : didYouMean(meant)}`;
 }

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { connect, type Channel, type Message } from 'amqplib';
 import { onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';
 import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';
 

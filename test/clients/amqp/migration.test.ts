@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from 'amqplib';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { takeHeader } from '../../../src/connectors/amqp/migration/broker-headers.ts';
 import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.ts';
 import { runCli } from '../../support/broker/cli.ts';

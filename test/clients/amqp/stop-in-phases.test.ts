@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { connect, type ChannelModel } from 'amqplib';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { BrokerError } from '../../../src/core/errors.ts';

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import rhea, { type EventContext } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { as, of } from '../../../src/transport/amqp10/types/value.ts';
 import { startServer, urlOf, type ConnectorName } from '../../support/broker/server.ts';
 import { data, LinkClient, plainLogin } from '../../support/protocol-helpers/amqp10-links.ts';

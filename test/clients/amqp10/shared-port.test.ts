@@ -3,7 +3,7 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import amqplib from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { configFrom } from '../../../src/app/read-config.ts';
 import { plannedListeners } from '../../../src/app/serving/listeners.ts';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';

@@ -25,7 +25,6 @@ it('keeps the messages of a deleted queue in the counters, and times the operati
   expect((await metricsOf(server)).split('\n')).toEqual(
     expect.arrayContaining([
       'polymq_message_events_total{event="sent"} 2',
-      'polymq_messages_since_start{event="sent"} 0',
       'polymq_connector_events_total{connector="aws",event="requests"} 4',
       'polymq_aws_operation_duration_seconds_count{service="sqs",operation="SendMessage"} 2',
     ]),

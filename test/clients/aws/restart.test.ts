@@ -16,7 +16,7 @@ import {
   StartMessageMoveTaskCommand,
 } from '@aws-sdk/client-sqs';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';
 import { CREDENTIALS } from './aws-server.ts';

@@ -4,7 +4,7 @@ import { Agent, get, globalAgent } from 'node:https';
 // @ts-expect-error -- it brings no types
 import MessageValidator from 'sns-validator';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { TestAuthority, writePems } from '../../support/harness/certificates.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer } from '../../support/broker/server.ts';

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { silentLog, type Log, type LogFields } from '../../../src/base/log.ts';
 import type { SqsRecord } from '../../../src/connectors/aws/triggers/sqs-event.ts';
@@ -138,7 +138,7 @@ export async function startWithTriggers(config: ConfigOverrides) {
   });
   const counter = async (name: string): Promise<number> => {
     const metrics = await (await fetch(`${urlOf(running, 'api')}/metrics`)).text();
-    return Number(new RegExp(`counter="${name}"} (\\d+)$`, 'm').exec(metrics)?.[1]);
+    return Number(new RegExp(`event="${name}"} (\\d+)$`, 'm').exec(metrics)?.[1]);
   };
   const untilCounter = (name: string, value: number): Promise<void> =>
     vi.waitFor(async () => expect(await counter(name)).toBe(value), EVENTUALLY);

@@ -5,7 +5,7 @@ import {
 } from '@aws-sdk/client-sqs';
 import { createHash } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { freePort } from '../../support/harness/free-port.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 import { urlOf } from '../../support/broker/server.ts';

@@ -71,7 +71,7 @@ describe('many long polls of clients in another process', () => {
   async function counter(name: string): Promise<number> {
     const url = `http://127.0.0.1:${broker.port('api')}/metrics`;
     const text = await (await fetch(url, { headers: { connection: 'close' } })).text();
-    const found = new RegExp(`connector_count\\{connector="aws",counter="${name}"\\} (\\d+)`).exec(text);
+    const found = new RegExp(`\\{connector="aws",(?:counter|event)="${name}"\\} (\\d+)`).exec(text);
     if (found === null) throw new Error(`no counter ${name}`);
     return Number(found[1]);
   }

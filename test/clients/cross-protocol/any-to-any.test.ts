@@ -3,7 +3,7 @@ import { QueuesClient, type QueueTransactionMessage } from 'kubemq-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import type { QueueStats } from '../../../src/core/queue-stats-types.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { expectedAttribute, expectedMetadata } from './wires/expected.ts';
 import {

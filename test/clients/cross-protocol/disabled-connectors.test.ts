@@ -1,5 +1,5 @@
 import { afterAll, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { startServer, type ConnectorName } from '../../support/broker/server.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';

@@ -3,7 +3,7 @@ import { connectAsync } from 'mqtt';
 import { expect, it, onTestFinished } from 'vitest';
 import { callHttp } from '../../../bench/client/call-http.ts';
 import { inParallel } from '../../../bench/isolation/clients.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

@@ -2,7 +2,7 @@ import { connect, type ConfirmChannel } from 'amqplib';
 import { connect as connectMqtt } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { callHttp } from '../../../bench/client/call-http.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';

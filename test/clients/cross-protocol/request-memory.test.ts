@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { BodyBudget, BUDGET_LIMITS } from '../../../src/base/body-budget.ts';
 import { contentFrames, methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';

@@ -4,7 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import kafkajs from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { TRANSACTION_KIND } from '../../../src/connectors/kafka/transactions/transaction.ts';
 import { channelName } from '../../../src/core/channel-name.ts';

@@ -1,7 +1,7 @@
 // What Polymq cannot do is refused, unless CONNECTORS_AWS_CAPTURE_DELIVERIES accepts it, as in `dev`.
 import { Scheduler } from '@aws-sdk/client-scheduler';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { bodiesIn } from '../../support/broker/backups.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

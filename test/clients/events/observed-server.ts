@@ -1,5 +1,5 @@
 import { afterAll, beforeAll } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { Journeys } from '../../support/console/journeys.ts';
 import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

@@ -10,7 +10,7 @@ import type { protos } from '@google-cloud/pubsub';
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { QueuesClient } from 'kubemq-js';
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import type { Fault, FaultInput } from '../../../src/core/ports/faults.ts';
 import type { MessageEvent } from '../../../src/core/ports/observer.ts';

@@ -2,7 +2,7 @@ import { status } from '@grpc/grpc-js';
 import { Agent, request } from 'node:http';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { GrpcLane } from '../../support/protocol-helpers/grpc-lane.ts';
 import { randomFrom } from '../../support/harness/random.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

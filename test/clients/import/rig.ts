@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { runProgram } from '../../../src/app/cli/program.ts';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { readConfig } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';

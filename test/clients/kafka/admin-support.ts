@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
 import { runProgram } from '../../../src/app/cli/program.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';

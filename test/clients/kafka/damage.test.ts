@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { runStoreCommand } from '../../support/broker/store-command.ts';
 import { warningLog } from '../../support/cluster/nats-node.ts';

@@ -1,6 +1,6 @@
 import { Kafka, logLevel, type KafkaConfig } from 'kafkajs';
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import {
   buildBatch,
   type BatchOptions,

@@ -1,7 +1,8 @@
 import { SignJWT } from 'jose';
 import { Kafka, logLevel, type KafkaConfig, type SASLOptions } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 import { startServer, useServer } from '../../support/broker/server.ts';

@@ -1,6 +1,6 @@
 import avro from 'avsc';
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
 import { KafkaAdminApi } from './admin-support.ts';
 import { batchOf, produce, wireOf } from './kafka-server.ts';

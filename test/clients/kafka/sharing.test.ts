@@ -1,6 +1,6 @@
 import { connect, type ConsumeMessage } from 'amqplib';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { partsOfTags, tagsOfParts } from '../../../src/connectors/kafka/records/tags.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { startServer, useServer, type ConnectorName } from '../../support/broker/server.ts';

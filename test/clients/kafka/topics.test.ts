@@ -1,6 +1,6 @@
 import { ConfigResourceTypes } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { silentLog, type Log } from '../../../src/base/log.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';

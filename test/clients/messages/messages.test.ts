@@ -379,7 +379,11 @@ describe('dead letters', () => {
         waitMs: 0,
         dispatchMode: { kind: 'lease', leaseMs: 0 },
       });
-      await broker.settle({ tokens, settlement: { kind: 'nack', to: 'tail' }, durable: true });
+      await broker.settle({
+        tokens,
+        settlement: { kind: 'nack', to: 'tail', cause: 'failed' },
+        durable: true,
+      });
       const [letter] = await filled('native-dlq', 1);
       expect(letter).toMatchObject({
         body,

@@ -1,6 +1,7 @@
 /* Every way in which the broker refuses or holds back a relay's copy. */
 import { expect, vi } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import { LocalBroker } from '../../../src/core/local-broker.ts';

@@ -3,7 +3,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { afterAll, beforeAll, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { metricsOf, startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
@@ -353,7 +353,7 @@ it('shows and changes schedules in the admin API, the command line, the topology
     }),
   );
   await advance(31 * DAY);
-  expect(await metricsOf(running)).toMatch(/counter="schedules_fired"} [1-9]/);
+  expect(await metricsOf(running)).toMatch(/event="schedules_fired"} [1-9]/);
 });
 
 describe('a broker of its own', () => {

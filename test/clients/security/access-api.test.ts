@@ -66,15 +66,15 @@ describe('the admin API', () => {
       const line = text.split('\n').find((one) => one.startsWith(`polymq_${series} `));
       return Number(line?.split(' ').at(-1));
     };
-    const purges = 'access_refused{kind="queue",access="read"}';
-    const [tokensBefore, purgesBefore] = [await figure('tokens_refused'), await figure(purges)];
+    const purges = 'access_refused_total{kind="queue",access="read"}';
+    const [tokensBefore, purgesBefore] = [await figure('tokens_refused_total'), await figure(purges)];
     await server().running.broker.change([
       { do: 'create-queue', channel: 'native.orders' as ChannelName, ifMissing: true },
     ]);
     expect((await ask('/api/v1/queues', 'nonsense')).status).toBe(401);
     const purge = { method: 'POST', body: '{}' };
     expect((await ask('/api/v1/queues/native.orders/purge', server().tokens.bob, purge)).status).toBe(403);
-    expect(await figure('tokens_refused')).toBe(tokensBefore + 1);
+    expect(await figure('tokens_refused_total')).toBe(tokensBefore + 1);
     expect(await figure(purges)).toBe(purgesBefore + 1);
   });
 

@@ -1,4 +1,4 @@
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
 import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
 import { Denied, right, type Right } from './policy-cases.ts';

@@ -1,5 +1,5 @@
 import { XMLParser } from 'fast-xml-parser';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { urlOf } from '../../support/broker/server.ts';
 import { Denied, right, type Right } from './policy-cases.ts';
 

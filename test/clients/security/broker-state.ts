@@ -1,4 +1,4 @@
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { QueueStats } from '../../../src/core/queue-stats-types.ts';
 
 /** Everything a refused call might have touched: what is stored, who reads it, and how often the registry was written. */

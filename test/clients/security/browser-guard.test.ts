@@ -1,7 +1,7 @@
 import { request, type IncomingHttpHeaders } from 'node:http';
 import { connect } from 'node:http2';
 import { describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { urlOf, useServer } from '../../support/broker/server.ts';
 import { Hook } from '../aws/sns-rig.ts';
 import { callSns, callSqs, topicArn } from './aws-calls.ts';

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { connect as connectTls } from 'node:tls';
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs';
 import { createWebSocketStream, WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { amqpDriver } from '../../connector-rules/drivers/amqp.ts';
 import { amqp10Driver } from '../../connector-rules/drivers/amqp10.ts';
 import { snsDriver, sqsDriver } from '../../connector-rules/drivers/aws.ts';

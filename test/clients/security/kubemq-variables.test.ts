@@ -1,6 +1,6 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { expect, it, onTestFinished } from 'vitest';
-import { startPolymq } from '../../../src/app/index.ts';
+import { startPolymq } from '../../../src/app/start.ts';
 import { readConfig } from '../../../src/app/read-config.ts';
 import { loopbackEnvironment } from '../../support/broker/process.ts';
 

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 import type { StreamEnd, Subscription } from '../../support/protocol-helpers/native-streams.ts';

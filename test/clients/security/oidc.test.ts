@@ -1,7 +1,7 @@
 import { connect } from 'amqplib';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { AUDIENCE, newSigningKey, startProvider } from '../../support/broker/identity-provider.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { watchState, type StateWatch } from './broker-state.ts';

@@ -5,7 +5,7 @@ import { connect } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { connectAsync, type IClientOptions } from 'mqtt';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { runCli } from '../../support/broker/cli.ts';

@@ -3,7 +3,7 @@ import { Agent } from 'node:https';
 import { ServiceBusAdministrationClient } from '@azure/service-bus';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ELEMENTS_MAX } from '../../../src/connectors/service-bus/atom/xml.ts';
 import { RULES_PER_SUBSCRIPTION_MAX } from '../../../src/connectors/service-bus/entities/rule-lists.ts';
 import { SWEEP_MS } from '../../../src/connectors/service-bus/entities/usage.ts';

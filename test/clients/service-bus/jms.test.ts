@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { ServiceBusClient } from '@azure/service-bus';
 import rhea, { type Connection, type EventContext, type ReceiverOptions } from 'rhea';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { stateValue } from '../../../src/transport/amqp10/delivery-state.ts';
 import { CODES, composite } from '../../../src/transport/amqp10/types/composite.ts';

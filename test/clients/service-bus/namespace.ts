@@ -1,6 +1,6 @@
 import { ServiceBusClient, type ServiceBusClientOptions } from '@azure/service-bus';
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
 import { clusterUrl } from '../../support/cluster/test-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { ServiceBusAdministrationClient, type CreateQueueOptions } from '@azure/service-bus';
 import { describe, expect, it } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { of } from '../../../src/transport/amqp10/types/value.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { startStrictServer } from '../../support/broker/strict.ts';

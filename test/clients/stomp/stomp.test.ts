@@ -5,7 +5,7 @@ import { connect } from 'amqplib';
 import * as fc from 'fast-check';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { STOMP_LIMITS } from '../../../src/connectors/amqp/stomp/config.ts';
 import { channelName } from '../../../src/core/channel-name.ts';

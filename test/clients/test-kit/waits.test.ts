@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { startPolymq } from '../../../src/app/index.ts';
+import { startPolymq } from '../../../src/app/start.ts';
 import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';
 import { urlOf, useServer } from '../../support/broker/server.ts';
 import { startHandler } from '../aws/trigger-rig.ts';

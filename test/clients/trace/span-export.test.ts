@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { RecordingLog } from '../../support/core/disk-store.ts';
 import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
 import { startServer } from '../../support/broker/server.ts';

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';

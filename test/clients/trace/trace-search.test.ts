@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { runCli } from '../../support/broker/cli.ts';

@@ -37,7 +37,14 @@ export const MAIN = join(import.meta.dirname, '../../../src/app/main.ts');
 
 /** `earlier` flags come before the import that loads the descriptors. */
 export function nodeFlags(earlier: readonly string[] = []): readonly string[] {
-  return [...UNOPTIMIZED, ...earlier, '--import', supportUrl('add-example.ts')];
+  return [
+    ...UNOPTIMIZED,
+    '--import',
+    supportUrl('../../support/harness/compile-cache.ts'),
+    ...earlier,
+    '--import',
+    supportUrl('add-example.ts'),
+  ];
 }
 
 export function supportUrl(file: string): string {

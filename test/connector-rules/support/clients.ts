@@ -1,5 +1,5 @@
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import type { Client, Driver, Received, Target } from '../drivers/driver.ts';
 import { DRIVERS } from '../drivers/index.ts';

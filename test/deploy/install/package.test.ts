@@ -46,18 +46,17 @@ describe('the package installed from a tarball', () => {
       const state = () => ({ flags: cachedDataVersionTag(), events: process.eventNames().map(String) });
       const before = state();
       const { startPolymq } = await import('polymq');
-      const released = await import('polymq/dist/app/index.js');
       const on = { enable: true, port: 0 };
       const broker = await startPolymq({ config: {
         host: '127.0.0.1', api: { port: 0 }, store: { path: 'data' }, grpc: on, rest: on,
         connectors: { aws: on, amqp: on, kafka: on, gcp: { enable: true }, pubSub: { port: 0 } },
       } });
-      const result = { before, running: state(), listeners: broker.addresses.length, same: released.startPolymq === startPolymq };
+      const result = { before, running: state(), listeners: broker.addresses.length };
       await broker.stop();
       console.log(JSON.stringify(result));`,
     );
     const result = JSON.parse((await run(project, [process.execPath, 'host.js'])).out);
-    expect(result).toEqual({ before: result.before, running: result.before, listeners: 7, same: true });
+    expect(result).toEqual({ before: result.before, running: result.before, listeners: 7 });
   });
 
   it('has types that compile strictly and reject a wrong setting', async () => {
@@ -67,7 +66,9 @@ describe('the package installed from a tarball', () => {
       const broker: RunningBroker = await startPolymq({ config: { store: { engine: 'memory' } } });
       export const port: number = broker.address('api').port;
       // @ts-expect-error there is no such engine
-      await startPolymq({ config: { store: { engine: 'tape' } } });`,
+      await startPolymq({ config: { store: { engine: 'tape' } } });
+      // @ts-expect-error the core is not public
+      broker.broker;`,
     );
     const testing = `import { startTestBroker } from 'polymq/testing';
       export async function test(): Promise<string> {
@@ -77,25 +78,18 @@ describe('the package installed from a tarball', () => {
         await startTestBroker({ config: { connectors: { aws: { queus: [] } } } });
         return mq.env.AMQP_URL;
       }`;
-    // These declarations refer to libraries that are not installed.
-    writeFileSync(
-      join(project, 'deep.ts'),
-      `import { READ_ONLY } from 'polymq/dist/app/cli/mcp/tool.js';
-      import { protobufjs } from 'polymq/dist/connectors/kit/on-demand.js';
-      import 'polymq/dist/ops/api/admin.js';
-      import 'polymq/dist/ops/trace/spans.js';
-      // @ts-expect-error there is no such hint
-      READ_ONLY.missingHint;
-      // @ts-expect-error there is no such function
-      protobufjs().missing();`,
-    );
     const kits = ['kit.mts', 'kit.cts'];
     for (const file of kits) writeFileSync(join(project, file), testing);
     symlinkSync(join(root, 'node_modules/@types'), join(project, 'node_modules/@types'));
-    const tsc = [process.execPath, join(root, 'node_modules/typescript/bin/tsc'), '--noEmit', '--strict'];
-    expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', 'deep.ts', ...kits])).out).toBe(
-      '',
-    );
+    for (const typescript of ['typescript', '@typescript/native']) {
+      const tsc = [
+        process.execPath,
+        join(root, 'node_modules', typescript, 'bin/tsc'),
+        '--noEmit',
+        '--strict',
+      ];
+      expect((await run(project, [...tsc, '--module', 'nodenext', 'typed.ts', ...kits])).out).toBe('');
+    }
   });
 
   it('has the libraries that `polymq mcp` needs', async () => {
@@ -122,7 +116,7 @@ describe('the package installed from a tarball', () => {
     expect(users.length).toBeGreaterThan(5);
     writeFileSync(
       join(project, 'deep.js'),
-      users.map(({ path }) => `import 'polymq/dist/${path}';`).join(''),
+      users.map(({ path }) => `import './node_modules/polymq/dist/${path}';`).join(''),
     );
     await run(project, [process.execPath, 'deep.js']);
     const notices = readFileSync(join(dist, 'vendor/LICENSES.txt'), 'utf8');

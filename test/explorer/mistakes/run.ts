@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, InvalidArgumentError } from 'commander';
-import { build, compileModules } from './builds.ts';
+import { build } from './builds.ts';
 import { explore, passes } from './explorer.ts';
 import type { Workspace } from './processes.ts';
 import { readSet, type Mistake } from './sets.ts';
@@ -49,13 +49,8 @@ async function inWorkspace(work: (workspace: Workspace) => Promise<void>): Promi
   }
 }
 
-async function measure(
-  workspace: Workspace,
-  mistake: Mistake,
-  modules: string,
-  unchanged: string,
-): Promise<void> {
-  const planted = await build(workspace, modules, mistake);
+async function measure(workspace: Workspace, mistake: Mistake, unchanged: string): Promise<void> {
+  const planted = await build(workspace, mistake);
   const limitMs = options.minutes * 60_000;
   let usedMs = 0;
   let seed = options.seed;
@@ -78,10 +73,9 @@ async function measure(
 
 async function measureSet(workspace: Workspace): Promise<void> {
   const mistakes = readSet(join(import.meta.dirname, `set-${options.set}.json`), options.only);
-  const modules = await compileModules(workspace);
-  const unchanged = await build(workspace, modules);
+  const unchanged = await build(workspace);
   for (const mistake of mistakes) {
-    await inWorkspace((own) => measure(own, mistake, modules, unchanged)).catch((error: unknown) => {
+    await inWorkspace((own) => measure(own, mistake, unchanged)).catch((error: unknown) => {
       stopping.signal.throwIfAborted();
       report('error', mistake, (error as Error).message);
     });

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { runProgram } from '../../../src/app/cli/program.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { TestAuthority, writePems } from '../../support/harness/certificates.ts';

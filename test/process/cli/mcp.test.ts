@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { RESULT_LIMITS } from '../../../src/app/cli/mcp/results.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { Clock } from '../../../src/base/clock.ts';
 import { useSecuredServer } from '../../clients/security/secured-server.ts';
 import { programArguments } from '../../support/broker/process.ts';

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ListSubscriptionsCommand, PublishCommand, SNSClient } from '@aws-sdk/client-sns';
 import { afterEach, expect, it } from 'vitest';
 import { readConfig } from '../../../src/app/read-config.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { confirm, Hook } from '../../clients/aws/sns-rig.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';

@@ -19,7 +19,7 @@ import {
 import { connect, type ChannelModel } from 'amqplib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { readConfig } from '../../../src/app/read-config.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';
 

@@ -1,7 +1,7 @@
 import { startBroker } from '../../connector-rules/support/brokers.ts';
 import { SignJWT } from 'jose';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { HostedConnector } from '../../../src/connectors/kit/hosting/hosted-connector.ts';
 import { USED_KIND } from '../../../src/connectors/kit/hosting/protocol-use.ts';

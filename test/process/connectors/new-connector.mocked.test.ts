@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { configFrom, readConfig, unknownVariables } from '../../../src/app/read-config.ts';
 import { exportStore, importStore } from '../../../src/app/store/stopped-store.ts';
 import { SystemClock } from '../../../src/base/clock.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { banner } from '../../../src/app/dev/banner.ts';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { configFrom, readConfig } from '../../../src/app/read-config.ts';
 import { DESCRIPTORS, openResources, protocolCatalog } from '../../../src/app/serving/connectors.ts';
 import { startHostedBroker } from '../../../src/app/testing/hosted-broker.ts';

@@ -1,7 +1,7 @@
 import { startBroker, useBroker } from '../../connector-rules/support/brokers.ts';
 import { connect } from 'amqplib';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { clientsAt } from '../../clients/eventbridge/rig.ts';
 import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';

@@ -3,7 +3,7 @@ import { connect } from 'amqplib';
 import { Kafka, logLevel, Partitioners, type KafkaMessage } from 'kafkajs';
 import { connectAsync, type IPublishPacket } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { runCli } from '../../support/broker/cli.ts';

@@ -2,7 +2,7 @@ import { polymq, startBroker, useBroker } from '../../connector-rules/support/br
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { readConfig } from '../../../src/app/read-config.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { urlOf } from '../../support/broker/server.ts';

@@ -72,11 +72,44 @@ describe('the bundled command', () => {
   });
 });
 
+describe('the package', () => {
+  it('has its code once, with one file for each entry', () => {
+    const files = readdirSync(join(installed, 'dist'), { recursive: true, encoding: 'utf8' });
+    const outside = files.filter((path) => path.includes('.') && !/^(bundle|vendor|web)\b/.test(path));
+    expect(outside.sort()).toEqual([
+      'app/health-check.js',
+      'app/index.d.ts',
+      'app/index.js',
+      'app/kafka-tool.js',
+      'app/main.js',
+      'app/testing/index.cjs',
+      'app/testing/index.d.cts',
+      'app/testing/index.d.ts',
+      'app/testing/index.js',
+      'app/testing/thread.js',
+    ]);
+  });
+
+  it("exports a library that serves without changing V8's flags, and none of its own files", async () => {
+    const script = `import { cachedDataVersionTag } from 'node:v8';
+      const before = cachedDataVersionTag();
+      const library = await import('polymq');
+      const broker = await library.startPolymq({ config: { store: { engine: 'memory' }, api: { port: 0 } } });
+      const { status } = await fetch('http://127.0.0.1:' + broker.address('api').port + '/api/v1/openapi.json');
+      await broker.stop();
+      const { code } = await import('polymq/dist/app/index.js').catch((error) => error);
+      console.log(Object.keys(library).join(), status, cachedDataVersionTag() === before, code);`;
+    writeFileSync(join(project.path, 'library.mjs'), script);
+    const { out } = await run(project.path, [process.execPath, 'library.mjs']);
+    expect(out).toBe('startPolymq 200 true ERR_PACKAGE_PATH_NOT_EXPORTED\n');
+  });
+});
+
 describe('the bundle', () => {
   it('has no chunk that fails to load, and keeps the names of classes', async () => {
     const chunks = readdirSync(join(installed, 'dist/bundle')).filter((name) => name.endsWith('.js'));
     const script = `for (const name of ${JSON.stringify(chunks)})
-      for (const value of Object.values(await import('polymq/dist/bundle/' + name)))
+      for (const value of Object.values(await import('./node_modules/polymq/dist/bundle/' + name)))
         if (value?.prototype instanceof Error) console.log(value.name);`;
     writeFileSync(join(project.path, 'chunks.mjs'), script);
     const names = (await run(project.path, [process.execPath, 'chunks.mjs'])).out.split('\n');

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { expect } from 'vitest';
 import { runProgram } from '../../../src/app/cli/program.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import type { Broker } from '../../../src/core/broker-api.ts';
 import { channelName } from '../../../src/core/channel-name.ts';

@@ -1,9 +1,8 @@
 import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { BUILD_SCRIPTS } from '../../../scripts/compile.js';
 import { root, run } from '../../deploy/install/project.ts';
 import { isBuildFresh } from './process.ts';
-
-const BUILD_SCRIPTS = ['build-modules', 'build-bundle', 'build-vendor', 'build-testing-entry'];
 
 /** Puts the package's JavaScript into a project as it is published. Returns the package's folder. */
 export async function buildInto(project: string): Promise<string> {
@@ -13,8 +12,7 @@ export async function buildInto(project: string): Promise<string> {
   symlinkSync(join(root, 'node_modules'), join(installed, 'node_modules'), 'junction');
   writeFileSync(join(project, 'package.json'), '{}');
   const dist = join(installed, 'dist');
-  if (isBuildFresh())
-    cpSync(join(root, 'dist'), dist, { recursive: true, filter: (path) => !/\.c?ts$/.test(path) });
+  if (isBuildFresh()) cpSync(join(root, 'dist'), dist, { recursive: true });
   else for (const name of BUILD_SCRIPTS) await run(root, [process.execPath, `scripts/${name}.js`, dist]);
   return installed;
 }

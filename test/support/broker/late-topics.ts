@@ -1,5 +1,5 @@
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 
 const plain = { definition: { name: 't' }, message: { body: '{}' } };
 

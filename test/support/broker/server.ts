@@ -1,10 +1,6 @@
 import { afterAll, beforeAll } from 'vitest';
-import {
-  startPolymq,
-  type ConfigOverrides,
-  type RunningBroker,
-  type StartOptions,
-} from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import { startPolymq, type RunningBroker, type StartOptions } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { answerHolderChecksAtOnce } from '../cluster/holder-checks.ts';
 import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.ts';

@@ -1,5 +1,5 @@
 import { expect, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { silentLog, type Log } from '../../../src/base/log.ts';
 import { startServer, type ServerOptions } from './server.ts';
 

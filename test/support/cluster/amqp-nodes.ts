@@ -1,6 +1,7 @@
 import { connect, type ChannelModel, type ConfirmChannel, type Options } from 'amqplib';
 import { vi } from 'vitest';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
 import { spawnBroker, UNOPTIMIZED, type BrokerProcess } from '../broker/process.ts';

@@ -1,5 +1,6 @@
 import { onTestFinished } from 'vitest';
-import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import type { StartOptions } from '../../../src/app/start.ts';
 import type { Log, LogFields } from '../../../src/base/log.ts';
 import { watchedLog } from '../harness/internal-errors.ts';

@@ -11,7 +11,6 @@ import { SystemIds } from '../../../src/base/ids.ts';
 import type { Log } from '../../../src/base/log.ts';
 import type { Address } from '../../../src/connectors/kit/connector.ts';
 import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.ts';
-import { withReleasedNames } from '../../../src/app/released-names.ts';
 import {
   createInstance,
   startPolymq,
@@ -175,7 +174,7 @@ async function startSpread(
     return {
       leader,
       nodes,
-      broker: withReleasedNames(countedAtLeaders(nodes)),
+      broker: countedAtLeaders(nodes),
       events: gateway.events,
       config: leader.config,
       get phase() {

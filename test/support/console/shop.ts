@@ -1,7 +1,8 @@
 /** A small online shop in all four protocols, for the console's tests and screenshots. */
 import { randomInt } from 'node:crypto';
 import { connect, type ChannelModel } from 'amqplib';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { urlOf } from '../broker/server.ts';
 

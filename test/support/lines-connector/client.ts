@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
-import type { ConfigOverrides, RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { LinesConfig } from './config.ts';
 
 /** One connection of the Lines protocol. */

@@ -1,4 +1,4 @@
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { urlOf } from '../broker/server.ts';
 
 type Json = Record<string, unknown>;

@@ -1,5 +1,5 @@
 import { vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
 import type {
   PublishResult,

@@ -1,7 +1,7 @@
 import { SNSClient } from '@aws-sdk/client-sns';
 import { SQSClient } from '@aws-sdk/client-sqs';
 import type { protos } from '@google-cloud/pubsub';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { Queues } from '../../clients/aws/aws-server.ts';
 import { queueArn, Topics } from '../../clients/aws/sns-rig.ts';
 import { connectClients, PROJECT, type Clients } from '../../clients/gcp/clients.ts';

@@ -1,6 +1,6 @@
 import { connect, type ChannelModel, type ConfirmChannel } from 'amqplib';
 import { afterAll, beforeAll, expect, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { queueArn } from '../../clients/aws/sns-rig.ts';
 import { useServer } from '../broker/server.ts';
 import { SdkClients } from './sdk-clients.ts';

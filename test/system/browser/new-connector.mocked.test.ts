@@ -2,7 +2,7 @@ import { exec } from 'node:child_process';
 import { promisify } from 'node:util';
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { urlOf } from '../../support/broker/server.ts';
 import { DESKTOP, showView } from '../../support/console/console-pages.ts';

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';

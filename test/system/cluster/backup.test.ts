@@ -65,7 +65,7 @@ describe.skipIf(natsMissing !== undefined)('a backup of a running cluster', () =
                 await broker.send(index % 2 === 0 ? copies : copies.map((copy) => ({ ...copy, policy: {} })));
               await broker.settle({
                 tokens,
-                settlement: deadLetters ? { kind: 'nack', to: 'origin' } : { kind: 'ack' },
+                settlement: deadLetters ? { kind: 'nack', to: 'origin', cause: 'failed' } : { kind: 'ack' },
               });
               load.moved += tokens.length;
             }

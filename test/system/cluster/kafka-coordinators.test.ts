@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.ts';
 import { OFFSETS_KIND } from '../../../src/connectors/kafka/groups/offsets.ts';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';

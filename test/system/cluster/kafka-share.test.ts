@@ -1,6 +1,6 @@
 // A client drops the acknowledgements of the records that it holds if their partition gets another leader, or if it gives up on a response.
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { SHARED_LOGS } from '../../../src/connectors/kafka/share/services.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.ts';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
 import { runCli } from '../../support/broker/cli.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelOf } from '../../../src/connectors/kafka/topics/names.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import {

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type ConfigOverrides, type RunningBroker } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { configFrom } from '../../../src/app/read-config.ts';
 import { exportStore, importStore } from '../../../src/app/store/stopped-store.ts';
 import { SystemClock } from '../../../src/base/clock.ts';

@@ -1,6 +1,6 @@
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { subscriptionChannel, topicChannel } from '../../../src/connectors/gcp/names/resource-names.ts';
 import {
   connectClients,

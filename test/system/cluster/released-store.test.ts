@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
 import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.ts';
 import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.ts';
@@ -37,7 +37,7 @@ describe.skipIf(natsMissing !== undefined).each(CHOSEN)(
         });
         await vi.waitFor(async () => {
           const metrics = await fetch(`http://127.0.0.1:${node.address('api').port}/metrics`);
-          expect(await metrics.text()).toContain('polymq_partitions_unowned 0');
+          expect(await metrics.text()).toContain('polymq_partitions_without_leader 0');
         }, 30_000);
       };
       await start();

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { ServiceBusAdministrationClient, ServiceBusClient } from '@azure/service-bus';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { startPolymq, type RunningBroker } from '../../../src/app/index.ts';
+import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { MovableClock } from '../../../src/base/movable-clock.ts';
 import { ClusterBroker } from '../../../src/cluster/facade/cluster-broker.ts';

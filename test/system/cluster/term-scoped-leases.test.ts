@@ -1,6 +1,6 @@
 import { SQS } from '@aws-sdk/client-sqs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { TermScopedLease } from '../../../src/cluster/catalog/term-scoped-lease.ts';
 import { PartitionReplica, type Service } from '../../../src/cluster/partitions/replica.ts';
 import { CONTROLLER } from '../../../src/core/ports/peer-partitions.ts';

@@ -1,6 +1,6 @@
 import { connect } from 'amqplib';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { bodies } from '../../clients/aws/aws-server.ts';
 import { runCli } from '../../support/broker/cli.ts';

@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, describe, it } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { Endpoint } from '../../support/uniform-clients/client.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { TestAuthority } from '../../support/harness/certificates.ts';

@@ -17,9 +17,10 @@ describe.runIf(CAN_RUN && dotnetSdk())('the .NET kit', () => {
       const { output, scratch } = project.folders;
       buildNugetPackage(project.folders, project.payload, runtimes(), dotnet);
       const env = { ...DOTNET_ENVIRONMENT, NUGET_PACKAGES: join(scratch, 'packages') };
-      // The id of earlier releases, which depends on `Polymq.Testing`.
-      const id = `Polymq.Testing.${process.platform}-${process.arch}`;
-      await project.build([dotnet, 'add', 'package', id, '--version', VERSION, '--source', output], env);
+      await project.build(
+        [dotnet, 'add', 'package', 'Polymq.Testing', '--version', VERSION, '--source', output],
+        env,
+      );
       await project.build([dotnet, 'build', '--source', output, '--output', 'out'], env);
       return {
         project,

@@ -1,7 +1,7 @@
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect, nanos } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import type { ClusterStatus } from '../../../src/ops/cluster-status.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';

@@ -4,7 +4,7 @@ import { jetstreamManager, type JetStreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { ConfigOverrides } from '../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../src/app/read-config.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { runWithSettings } from '../../support/broker/store-command.ts';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../src/app/index.ts';
+import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName, type ChannelName } from '../../../src/core/channel-name.ts';
 import { natsStreamNames } from '../../../src/journal/jetstream/index.ts';
 import { urlOf } from '../../support/broker/server.ts';

@@ -311,7 +311,7 @@ describe('the API of a standby', () => {
     const status = await (await fetch(standby.url('api', '/api/v1/cluster'))).json();
     expect(status).toMatchObject({ node: 'self' });
     const metrics = await (await fetch(standby.url('api', '/metrics'))).text();
-    expect(metrics).toContain('polymq_forwarded_connections_since_start 0');
+    expect(metrics).toContain('polymq_forwarded_connections_total 0');
     expect(metrics).toContain('polymq_cluster_lag_messages{member="self",host="h"} 3');
   });
 

@@ -25,7 +25,7 @@ export function warnOfUnused(entries: Entries): void {
     entries.warn(
       entry,
       entry.name === 'definitions.https.url'
-        ? 'is ignored, because Polymq downloads no definitions. Set CONNECTORS_AMQP_DEFINITIONS to a file'
+        ? 'is ignored, because Polymq downloads no definitions. Set CONNECTORS_AMQP_DEFINITIONS_FILE to a file'
         : 'has no effect, because Polymq does not read this setting',
     );
 }

@@ -150,7 +150,7 @@ export class Channels {
   create(name: ChannelName, settings: QueueSettings): Queue {
     const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    if (this.#core.queues.byId.size >= this.#core.limits.queuesMax + this.#core.limits.subChannelsMax) {
+    if (this.#core.queues.byId.size >= this.#core.limits.queuesMax + this.#core.limits.messageGroupsMax) {
       throw new BrokerError(
         'limit',
         `Cannot create queue '${name}': the broker has reached its limit of channels`,
@@ -163,10 +163,10 @@ export class Channels {
     const { queues, limits, pipeline } = this.#core;
     const fault = channelNameProblem(name);
     if (fault !== undefined) throw new BrokerError('invalid-argument', fault);
-    if (queues.byId.size - queues.directory.groupedQueues >= limits.subChannelsMax) {
+    if (queues.byId.size - queues.directory.groupedQueues >= limits.messageGroupsMax) {
       throw new BrokerError(
         'limit',
-        `Cannot add a message group to queue '${groupedQueue.base.name}': too many groups across all queues (limit ${limits.subChannelsMax})`,
+        `Cannot add a message group to queue '${groupedQueue.base.name}': too many groups across all queues (limit ${limits.messageGroupsMax})`,
       );
     }
     const free = queues.directory.freeIds.pop();

@@ -1,6 +1,6 @@
 /* A broker whose history takes a sample only when a test says so, and real clients of it. `npm run test:cluster` makes it three nodes. */
 import { expect, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../../src/app/read-config.ts';
 import { ManualClock, SystemClock, type Clock } from '../../../../src/base/clock.ts';
 import type { Json } from '../../../../src/ops/api/responses/json.ts';
 import type { Client, Protocol } from '../../../support/uniform-clients/client.ts';

@@ -7,7 +7,7 @@ import {
   type Message,
 } from '@aws-sdk/client-sqs';
 import { onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.ts';
+import type { RunningBroker } from '../../../../src/app/start.ts';
 import { Queues } from '../../aws/aws-server.ts';
 import { Topics } from '../../aws/sns-rig.ts';
 import { connectClients, type Clients } from '../../gcp/clients.ts';

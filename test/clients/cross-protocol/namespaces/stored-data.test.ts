@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.ts';
+import type { RunningBroker } from '../../../../src/app/start.ts';
 import { configFrom } from '../../../../src/app/read-config.ts';
 import { exportStore, importStore } from '../../../../src/app/store/stopped-store.ts';
 import { SystemClock } from '../../../../src/base/clock.ts';

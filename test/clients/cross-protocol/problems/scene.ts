@@ -1,6 +1,6 @@
 /* A broker with tracing off, whose clock moves in steps, and real clients of it. */
 import { expect, onTestFinished } from 'vitest';
-import type { ConfigOverrides } from '../../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../../src/app/read-config.ts';
 import { SystemClock, type Clock } from '../../../../src/base/clock.ts';
 import type { Json } from '../../../../src/ops/api/responses/json.ts';
 import type { Client, Consumer, Delivery, Login, Protocol } from '../../../support/uniform-clients/client.ts';

@@ -8,7 +8,7 @@ import { PubSub } from '@google-cloud/pubsub';
 import { connect, credentials as amqpCredentials } from 'amqplib';
 import { Kafka, logLevel } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { RunningBroker } from '../../../../src/app/index.ts';
+import type { RunningBroker } from '../../../../src/app/start.ts';
 import { TestAuthority, writePems, type Certificate } from '../../../support/harness/certificates.ts';
 import { temporaryFolder } from '../../../support/harness/folder.ts';
 import { program } from '../../../support/harness/foreign.ts';

@@ -303,8 +303,7 @@ export class WebhookSender {
 
   #log(level: 'warn' | 'error', text: string, fields: Readonly<Record<string, unknown>>): void {
     const { name } = this.#queue;
-    // `lane` is the released name of the field `subscription`.
-    this.#context.log[level](text, { subscription: name, lane: name, ...fields });
+    this.#context.log[level](text, { subscription: name, ...fields });
   }
 }
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { ConfigOverrides } from '../../../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../../../src/app/read-config.ts';
 import { arnOf } from '../../../../support/uniform-clients/aws.ts';
 import { eventBridge } from '../../../../support/uniform-clients/eventbridge.ts';
 import { pubSub, subscriptionOf } from '../../../../support/uniform-clients/pubsub.ts';

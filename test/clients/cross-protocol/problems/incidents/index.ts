@@ -1,5 +1,5 @@
 /* How a real client of each connector causes each problem, or why it cannot. */
-import type { ConfigOverrides } from '../../../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../../../src/app/read-config.ts';
 import type { WatchedCode } from '../../../../../src/ops/problems/findings.ts';
 import { WITH_LOGINS } from '../scene.ts';
 import { CLIENT_RECONNECTING } from './client-reconnecting.ts';

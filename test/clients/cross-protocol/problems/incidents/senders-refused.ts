@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import type { ConfigOverrides } from '../../../../../src/app/index.ts';
+import type { ConfigOverrides } from '../../../../../src/app/read-config.ts';
 import { amqp } from '../../../../support/uniform-clients/amqp.ts';
 import type { Protocol } from '../../../../support/uniform-clients/client.ts';
 import { kafka } from '../../../../support/uniform-clients/kafka.ts';

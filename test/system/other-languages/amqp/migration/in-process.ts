@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { connect, type ConfirmChannel } from 'amqplib';
 import { expect, onTestFinished, vi } from 'vitest';
-import type { RunningBroker } from '../../../../../src/app/index.ts';
+import type { RunningBroker } from '../../../../../src/app/start.ts';
 import type { Clock } from '../../../../../src/base/clock.ts';
 import { migrate } from '../../../../../src/connectors/amqp/migration/command/run.ts';
 import { startServer, urlOf } from '../../../../support/broker/server.ts';
