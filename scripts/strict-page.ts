@@ -8,14 +8,12 @@ import { STRICT_LIMITS } from '../src/core/strict/strict-mode.ts';
 export const STRICT_PAGE_FILE = join(import.meta.dirname, '../docs/strict-mode.md');
 export const STRICT_NAMES_FILE = join(import.meta.dirname, '../src/ops/config/gen/strict-names.ts');
 
-const ENFORCED_BY = { plain: 'strict mode', optional: '`all`', warning: 'name only' };
-
 const HEAD = `# Strict mode
 
 <!-- Written by \`npm run generate -- settings\` from the files named strict-points.ts; do not edit. -->
 
 By default, Polymq accepts some requests that AWS, Azure, Google, RabbitMQ or Kafka would refuse, so a test can pass and the deployment fail.
-In strict mode such a request gets the real service's error. Turn it on for new tests.
+In strict mode such a request gets the real service's error. Turn it on for new tests. A new release may add rules, so a test that the real service would fail can begin to fail here too.
 
 | Where | How to turn it on |
 | - | - |
@@ -30,16 +28,11 @@ Each rule below is a point with a name. A refusal ends with that name, as in \`(
 error has no text, the log has the name. \`STRICT_POINTS\`, or \`strict: { points: [...] }\` in a file, switches single points:
 
 \`\`\`sh
-STRICT_POINTS=all,-sqs-purged-recently polymq dev --strict
+STRICT_POINTS=sns-filter-keys,-sqs-purged-recently polymq dev --strict
 \`\`\`
 
-| Enforced by | Meaning |
-| - | - |
-| strict mode | Strict mode, \`all\` or the point's name enforces it. A new release adds no such point, so it does not break your tests. |
-| \`all\` | It warns until you list \`all\` or its name. New points are of this kind. |
-| name only | It is a warning: the real service accepts the request, at least in one of its tiers, or the source is unclear. |
-
-\`-NAME\` turns a point into a warning, wherever it stands in the list. The list also works without strict mode. Some points change the default of a [setting](settings.md). An empty "Otherwise" below means that Polymq accepts the request.
+Strict mode enforces every point except those marked "warning", where the real service accepts the request, at least in one of its tiers, or the source is unclear.
+\`NAME\` enforces a point, also without strict mode. \`-NAME\` turns a point into a warning, wherever it stands in the list. Some points change the default of a [setting](settings.md). An empty "Otherwise" below means that Polymq accepts the request.
 
 ## See what would fail
 
@@ -76,13 +69,13 @@ export async function strictPage(): Promise<string> {
   const points = await allStrictPoints();
   const sections = [...new Set(points.map(({ area }) => area))].flatMap((area) => [
     `\n## ${area}\n`,
-    '| Point | Enforced by | Rule | Otherwise | Source |',
-    '| - | - | - | - | - |',
+    '| Point | Rule | Otherwise | Source |',
+    '| - | - | - | - |',
     ...points
       .filter((point) => point.area === area)
       .map(
-        ({ name, level, rule, otherwise, source }) =>
-          `| \`${name}\` | ${ENFORCED_BY[level ?? 'plain']} | ${rule} | ${otherwise === ACCEPTED ? '' : otherwise} | ${source} |`,
+        ({ name, isWarning = false, rule, otherwise, source }) =>
+          `| \`${name}\`${isWarning ? ' (warning)' : ''} | ${rule} | ${otherwise === ACCEPTED ? '' : otherwise} | ${source} |`,
       ),
   ]);
   return formatted(STRICT_PAGE_FILE, [HEAD, ...sections].join('\n'));

@@ -48,7 +48,6 @@ if (clone === undefined) {
 install();
 const { ports, methods } = await startHostedBroker({
   strict: true,
-  strictPoints: ['all'],
   config: { namespaces: { enable: true }, connectors: { aws: { webhookAllow: '127.0.0.1/32' } } },
 });
 const folder = mkdtempSync(join(tmpdir(), 'polymq-localstack-'));

@@ -18,7 +18,7 @@ public sealed record TestBrokerOptions
     /// <summary>Whether likely mistakes fail, such as a check on an unknown channel.</summary>
     public bool Strict { get; init; } = true;
 
-    /// <summary>Further strict points to enforce. "all" means every point, and "-NAME" turns one off.</summary>
+    /// <summary>Strict points to add or remove: "NAME" enforces one, and "-NAME" turns one off.</summary>
     public IReadOnlyList<string> StrictPoints { get; init; } = [];
 
     /// <summary>Whether to open the usual ports, such as 5672, in place of free ones. The start fails if one is taken.</summary>

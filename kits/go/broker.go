@@ -55,7 +55,7 @@ func Protocols(names ...string) Option { return withFlag("--only=" + strings.Joi
 // Strict says whether likely mistakes fail, which is the default, or are only logged.
 func Strict(on bool) Option { return func(o *options) { o.lenient = !on } }
 
-// StrictPoints names further strict points to enforce. "all" means every point, and "-NAME" turns one off.
+// StrictPoints adds or removes strict points: "NAME" enforces one, and "-NAME" turns one off.
 func StrictPoints(names ...string) Option {
 	return withFlag("--strict-points=" + strings.Join(names, ","))
 }

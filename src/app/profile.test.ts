@@ -25,12 +25,17 @@ describe('strict mode', () => {
   });
 
   it('changes only the defaults of the enforced points', async () => {
-    const { config } = await read({ STRICT_POINTS: 'all,-rabbitmq-delivery-limit' });
+    const { config } = await read({ STRICT_ENABLE: 'true', STRICT_POINTS: '-rabbitmq-delivery-limit' });
     expect(config.connectors.amqp).toMatchObject({ rabbitmq4Strict: true, quorumDeliveryLimit: -1 });
   });
 
+  it("takes 'all' only where it already holds", async () => {
+    await expect(read({ STRICT_ENABLE: 'true', STRICT_POINTS: 'all' })).resolves.toBeDefined();
+    await expect(read({ STRICT_POINTS: 'all' })).rejects.toThrow("remove 'all' and turn on strict mode");
+  });
+
   it('refuses an unknown point', async () => {
-    await expect(read({ STRICT_POINTS: 'all,-sqs-purge-recently' })).rejects.toThrow(
+    await expect(read({ STRICT_POINTS: '-sqs-purge-recently' })).rejects.toThrow(
       "STRICT_POINTS: '-sqs-purge-recently' is not a point of strict mode. Did you mean sqs-purged-recently?",
     );
   });

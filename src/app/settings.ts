@@ -97,7 +97,7 @@ export function crossProblems(config: Config, isOffline = false): readonly strin
     ...securityProblems(config),
     ...exposureProblems(config),
     ...quotaProblems(config.quotas),
-    ...strictPointProblems(config.strict.points),
+    ...strictPointProblems(config.strict.enable, config.strict.points),
     ...connectorProblems,
     ...natsProblems(config),
   ];

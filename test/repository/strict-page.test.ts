@@ -19,13 +19,7 @@ it('gives each point its own name', async () => {
   expect(names).toEqual([...new Set(names)]);
 });
 
-it("enforces only the points of 0.4.0 in plain strict mode, so a new point needs `level: 'optional'`", async () => {
-  const released = readFileSync(new URL('released-strict-points.txt', import.meta.url), 'utf8')
-    .trim()
-    .split(/\s+/);
-  const points = await allStrictPoints();
-  const plain = points.filter(({ level }) => level === undefined).map(({ name }) => name);
-  const warnings = points.filter(({ level }) => level === 'warning').map(({ name }) => name);
-  expect(new Set(plain)).toEqual(new Set(released.filter((name) => !warnings.includes(name))));
-  expect(plain).toEqual(expect.arrayContaining(SETTINGS.flatMap(({ strictPoints }) => strictPoints)));
+it('gives a setting another default only for points that strict mode enforces', async () => {
+  const enforced = (await allStrictPoints()).filter(({ isWarning }) => !isWarning).map(({ name }) => name);
+  expect(enforced).toEqual(expect.arrayContaining(SETTINGS.flatMap(({ strictPoints }) => strictPoints)));
 });

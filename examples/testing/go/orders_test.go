@@ -28,7 +28,7 @@ var (
 
 func TestMain(m *testing.M) {
 	var err error
-	if mq, err = polymq.Launch(polymq.StrictPoints("all"), polymq.ConfigFile("polymq.yaml")); err != nil {
+	if mq, err = polymq.Launch(polymq.ConfigFile("polymq.yaml")); err != nil {
 		log.Fatal(err)
 	}
 	defer mq.Stop()

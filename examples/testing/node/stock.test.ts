@@ -15,7 +15,7 @@ let application: Subscription;
 
 beforeAll(async () => {
   const config = join(import.meta.dirname, 'polymq.yaml');
-  mq = await startTestBroker({ strict: true, strictPoints: ['all'], config });
+  mq = await startTestBroker({ strict: true, config });
   Object.assign(process.env, mq.env);
   pubsub = new PubSub({ projectId: 'shop' });
   application = startStock(pubsub, reserve);

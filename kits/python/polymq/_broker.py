@@ -34,7 +34,7 @@ class Broker:
 
     `config` is a dict in the shape of polymq.yaml, or the path of such a file. `imports` are files that
     declare resources, such as Terraform's. `token` is an administrator's, if authentication is on.
-    `strict_points` are further points to enforce: "all" means every point, and "-NAME" turns one off.
+    `strict_points` adds or removes points: "NAME" enforces one, and "-NAME" turns one off.
     `standard_ports` opens the usual ports, such as 5672, in place of free ones.
     """
 

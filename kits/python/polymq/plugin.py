@@ -23,7 +23,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("polymq_protocols", "the protocols to serve (default: all)", type="args")
     parser.addini("polymq_token", "an administrator's token, if authentication is on")
     parser.addini("polymq_strict", "fail on likely mistakes", type="bool", default=True)
-    parser.addini("polymq_strict_points", "further strict points: all, NAME or -NAME", type="args")
+    parser.addini("polymq_strict_points", "strict points to add or remove: NAME or -NAME", type="args")
     parser.addini("polymq_standard_ports", "open the usual ports, such as 5672", type="bool", default=False)
     parser.addini("polymq_keep_resources", "keep queues and topics between tests", type="bool", default=False)
     parser.addini("polymq_env_scope", "how long the variables stay set: test or session", default="session")

@@ -17,7 +17,7 @@ export interface TestBrokerOptions {
   readonly protocols?: readonly string[] | undefined;
   /** Makes likely mistakes fail, such as a check on an unknown channel. Default: they get a process warning. See docs/strict-mode.md. */
   readonly strict?: boolean | undefined;
-  /** Further strict points to enforce. `all` means every point, and `-NAME` turns one off. */
+  /** Strict points to add or remove: `NAME` enforces one, and `-NAME` turns one off. */
   readonly strictPoints?: readonly string[] | undefined;
   /** Opens the usual ports, such as 5672, in place of free ones. The start fails if one is taken, so test files cannot run in parallel. */
   readonly standardPorts?: boolean | undefined;

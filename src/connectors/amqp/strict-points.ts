@@ -43,19 +43,17 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
       '[`rabbit_channel.erl`](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_channel.erl)',
   },
   'rabbitmq-quorum-conditional-delete': {
-    level: 'optional',
     rule: 'A quorum queue cannot be deleted with `if-empty` or `if-unused`. The connection closes with 540.',
     otherwise: 'The conditions apply, and `if-empty` also counts unacknowledged messages.',
     source: QUORUM_SOURCE,
   },
   'rabbitmq-quorum-reject-publish-dlx': {
-    level: 'optional',
     rule: 'A full quorum queue with the overflow mode `reject-publish-dlx` drops its oldest messages, as with `drop-head`.',
     otherwise: 'It refuses and dead-letters new messages, as a classic queue does.',
     source: QUORUM_SOURCE,
   },
   'rabbitmq-queue-filter': {
-    level: 'warning',
+    isWarning: true,
     rule: 'Only a receiver of a stream can have a selector or a filter. On a queue, RabbitMQ would ignore it and deliver every message.',
     otherwise: 'It applies to queues too.',
     source: `[AMQP 1.0 features](${DOCS}/amqp)`,
@@ -67,7 +65,6 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
       '[Removed in RabbitMQ 4](https://github.com/rabbitmq/rabbitmq-server/blob/main/deps/rabbit/src/rabbit_mirror_queue_misc.erl)',
   },
   'rabbitmq-message-groups': {
-    level: 'optional',
     isExtension: true,
     rule: 'A queue cannot have `x-group-mode`, which RabbitMQ ignores. A policy that is set through the management API cannot have `group-mode`, which RabbitMQ refuses.',
     otherwise: 'The queue has [message groups](reference/message-groups.md).',
@@ -94,37 +91,31 @@ export const AMQP_POINTS = strictPoints('RabbitMQ: AMQP 0-9-1, AMQP 1.0 and STOM
     source: RELEASE_4_3,
   },
   'rabbitmq-quorum-argument': {
-    level: 'optional',
     rule: `${CHOSEN_4_3} only a quorum queue or its consumer can have \`x-consumer-timeout\`, and only a quorum queue \`x-consumer-disconnected-timeout\` and \`x-delayed-retry-*\`. A timeout must be a whole number from 0, and a redeclaration must repeat all of these.`,
     otherwise: 'They have no effect on other queues, and a redeclaration ignores them.',
     source: sourceFile('rabbit_amqqueue.erl'),
   },
   'rabbitmq-queue-version': {
-    level: 'optional',
     rule: `${CHOSEN_4_3} \`x-queue-version\` cannot be 1.`,
     otherwise: 'The argument has no effect.',
     source: sourceFile('rabbit_amqqueue.erl'),
   },
   'rabbitmq-topic-wildcards': {
-    level: 'optional',
     rule: `${CHOSEN_4_3} the key of a binding to a topic exchange can have \`#\` twice.`,
     otherwise: 'It can have any number.',
     source: sourceFile('rabbit_exchange_type_topic.erl'),
   },
   'rabbitmq-passive-declaration': {
-    level: 'optional',
     rule: `${CHOSEN_4_3} a passive declaration needs the permission to configure, write or read the queue or exchange.`,
     otherwise: "It needs none of RabbitMQ's permissions.",
     source: sourceFile('rabbit_channel.erl'),
   },
   'rabbitmq-reply-unbinding': {
-    level: 'optional',
     rule: `${CHOSEN_4_3} \`queue.unbind\` cannot name a queue of direct reply-to.`,
     otherwise: 'It has no effect.',
     source: sourceFile('rabbit_channel.erl'),
   },
   'rabbitmq-delayed-retries': {
-    level: 'optional',
     isExtension: true,
     rule: 'If `CONNECTORS_AMQP_RABBITMQ_VERSION` is 4.2 or earlier, a quorum queue cannot have `x-delayed-retry-*`, which that version ignores. A policy that is set through the management API cannot have `delayed-retry-*`, which it refuses.',
     otherwise: 'The queue has [delayed retries](reference/amqp.md#delayed-retries).',

@@ -161,8 +161,8 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
     };
   },
   strictLimits: (enforces) => ({
-    redriveKeepsAge: enforces({ name: 'sqs-dead-letter-retention', level: 'optional' }),
-    redriveWaitsForDispatch: enforces({ name: 'sqs-dead-letter-at-receive', level: 'optional' }),
+    redriveKeepsAge: enforces({ name: 'sqs-dead-letter-retention' }),
+    redriveWaitsForDispatch: enforces({ name: 'sqs-dead-letter-at-receive' }),
   }),
   login: {
     listed: ({ connectors }) =>

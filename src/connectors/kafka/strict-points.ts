@@ -4,13 +4,12 @@ const RECORDED = 'The answer of Kafka 4.4';
 
 export const KAFKA_POINTS = strictPoints('Kafka', {
   'kafka-expired-on-arrival': {
-    level: 'warning',
+    isWarning: true,
     rule: "A batch's newest timestamp must be within its topic's `retention.ms`. Kafka accepts an older batch, but may delete it within minutes.",
     otherwise: 'The batch is kept for the whole retention time.',
     source: "[Kafka's log deletion](https://kafka.apache.org/documentation/#impl_deletes)",
   },
   'kafka-auto-creation': {
-    level: 'optional',
     isRoutine: true,
     rule: 'The Metadata request that creates a topic gets the retriable error `UNKNOWN_TOPIC_OR_PARTITION`. The next one finds the topic.',
     otherwise: 'The first request finds it, so a client needs no retry.',

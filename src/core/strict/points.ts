@@ -4,12 +4,8 @@ export interface StrictPoint {
   readonly name: string;
   /** The service or the part of Polymq that it belongs to. */
   readonly area: string;
-  /**
-   * Plain strict mode enforces the points without a level. That set is released and never grows, so a new point needs one.
-   * An `optional` point warns unless `STRICT_POINTS` has its name or `all`. A `warning` point is one that the real service may accept,
-   * so `all` leaves it out too.
-   */
-  readonly level?: 'optional' | 'warning';
+  /** The real service may accept it, so strict mode only warns. `STRICT_POINTS` can still enforce it by name. */
+  readonly isWarning?: boolean;
   /** Correct clients meet it too, and carry on by themselves. When it is enforced, only the log names it, and no test is warned. */
   readonly isRoutine?: boolean;
   /** It is a feature of Polymq's that the user has asked for. That matters only where Polymq stands in for the real service. */

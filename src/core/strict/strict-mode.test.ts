@@ -16,19 +16,17 @@ describe('strict mode', () => {
 
   it.each([
     [false, '', ''],
-    [true, '', 'old'],
-    [true, 'later', 'old later'],
-    [false, 'later', 'later'],
-    [false, 'all', 'old later'],
-    [true, '-old, all', 'later'],
-    [true, 'all,unsure,-later', 'old unsure'],
+    [true, '', 'first second'],
+    [false, 'second', 'second'],
+    [true, '-first', 'second'],
+    [true, 'unsure, second,-second', 'first unsure'],
   ])(
     "when it is %s with the points '%s', refuses '%s' by name and warns of the rest",
     (isOn, list, refused) => {
       const rows = strictPoints('Tests', {
-        old: ROW,
-        later: { ...ROW, level: 'optional' },
-        unsure: { ...ROW, level: 'warning' },
+        first: ROW,
+        second: ROW,
+        unsure: { ...ROW, isWarning: true },
       });
       const strict = new StrictMode(isOn, { warn: vi.fn() }, list);
       for (const point of Object.values(rows)) {

@@ -121,9 +121,8 @@ export class StrictMode {
     return warning;
   }
 
-  #adviceFor({ level }: StrictPoint): string {
-    if (level === 'warning') return 'The real service may accept this, so strict mode only warns';
-    if (level === 'optional') return 'STRICT_POINTS can enforce this point';
+  #adviceFor({ isWarning = false }: StrictPoint): string {
+    if (isWarning) return 'The real service may accept this, so strict mode only warns';
     return this.isOn ? 'STRICT_POINTS has turned this point off' : 'This fails in strict mode';
   }
 }

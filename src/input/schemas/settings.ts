@@ -74,7 +74,7 @@ export function relaxedInDev<S extends v.GenericSchema>(field: S, devDefault: No
   return v.pipe(field, v.metadata({ devDefault, isRelaxedInDev: true } satisfies SettingNotes));
 }
 
-/** A setting whose default differs while all of these points of plain strict mode are enforced. */
+/** A setting whose default differs while all of these points of strict mode are enforced. */
 export function inStrictMode<S extends v.GenericSchema>(
   field: S,
   strictDefault: NoInfer<v.InferOutput<S>>,

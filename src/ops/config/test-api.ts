@@ -1,6 +1,6 @@
 import * as v from 'valibot';
 import { commaListSetting, inDev, switchSetting } from '../../input/schemas/settings.ts';
-import { ALL_POINTS, splitPoints } from '../../core/strict/selection.ts';
+import { splitPoints } from '../../core/strict/selection.ts';
 import { closestName } from '../../input/files/suggest.ts';
 import { STRICT_POINT_NAMES } from './gen/strict-names.ts';
 
@@ -21,7 +21,7 @@ export const strictSettings = v.object({
   points: commaListSetting(
     v.string(),
     '',
-    'Comma-separated [points of strict mode](strict-mode.md#choose-points) to enforce besides those of `STRICT_ENABLE`. `all` means every point that is more than a warning, and `-NAME` turns one off.',
+    'Comma-separated [points of strict mode](strict-mode.md#choose-points) to add or remove: `NAME` enforces one, also without `STRICT_ENABLE`, and `-NAME` turns one off.',
   ),
 });
 
@@ -37,10 +37,15 @@ const ALWAYS_ENFORCED: readonly string[] = [
 ];
 
 /** One line for each entry of `STRICT_POINTS` that names no point. */
-export function strictPointProblems(points: string): readonly string[] {
+export function strictPointProblems(isStrict: boolean, points: string): readonly string[] {
   return splitPoints(points).flatMap((entry) => {
     const name = entry.replace(/^-/, '');
-    if (entry === ALL_POINTS || STRICT_POINT_NAMES.includes(name)) return [];
+    if (STRICT_POINT_NAMES.includes(name)) return [];
+    // In strict mode, the word asks for what holds anyway.
+    if (entry === 'all')
+      return isStrict
+        ? []
+        : "STRICT_POINTS takes the names of single points. For all points, remove 'all' and turn on strict mode, with STRICT_ENABLE=true or --strict";
     if (ALWAYS_ENFORCED.includes(name))
       return entry === name
         ? []
@@ -48,7 +53,7 @@ export function strictPointProblems(points: string): readonly string[] {
     const closest = closestName(name, STRICT_POINT_NAMES);
     const advice =
       closest === undefined
-        ? 'Use all, NAME or -NAME, with the names in docs/strict-mode.md'
+        ? 'Use NAME or -NAME, with the names in docs/strict-mode.md'
         : `Did you mean ${closest}?`;
     return `STRICT_POINTS: '${entry}' is not a point of strict mode. ${advice}`;
   });

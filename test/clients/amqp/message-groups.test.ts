@@ -387,11 +387,8 @@ it('refuses a second declaration with other groups, and an invalid policy', asyn
   );
 });
 
-it('refuses groups with the strict point, and not in plain strict mode', async () => {
-  await start(ORDERED, { config: { strict: { enable: true } } });
-  const { channel, policy } = await start(undefined, {
-    config: { strict: { points: 'rabbitmq-message-groups' } },
-  });
+it('refuses groups in strict mode', async () => {
+  const { channel, policy } = await start(undefined, { config: { strict: { enable: true } } });
   expect(await (await policy({ 'group-mode': 'fair' })).text()).toContain('rabbitmq-message-groups');
   await expect(channel.assertQueue('jobs', { arguments: ORDERED })).rejects.toThrow(
     'rabbitmq-message-groups',

@@ -19,7 +19,7 @@ async function start(rabbitmqVersion: RabbitMqVersion | undefined, isStrict: boo
     { user: 'reader', vhost: '/', configure: '^$', write: '^$', read: '^readable$' },
   ];
   const amqp = { managementEnable: true, managementPort: 0, ...(rabbitmqVersion && { rabbitmqVersion }) };
-  const config = { strict: { points: isStrict ? 'all' : '' }, connectors: { amqp } };
+  const config = { strict: { enable: isStrict }, connectors: { amqp } };
   const server = await startStrictServer(isStrict, { connectors: ['amqp'], config });
   const manage = async (method: string, path: string, body?: object): Promise<string> => {
     const response = await fetch(`${urlOf(server.running, 'amqp-management')}/api/${path}`, {

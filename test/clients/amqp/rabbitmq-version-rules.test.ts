@@ -186,8 +186,7 @@ describe('a time to live on each message', ONE_NODE, () => {
 
 describe.each([true, false])('with the points of quorum queues enforced: %s', (isEnforced) => {
   async function startWithPoints() {
-    const strict = { points: isEnforced ? 'all' : '' };
-    const { running, warned } = await startStrictServer(true, { connectors: ['amqp'], config: { strict } });
+    const { running, warned } = await startStrictServer(isEnforced, { connectors: ['amqp'] });
     const client = await connect(running.address('amqp').port);
     onTestFinished(() => client.raw.close());
     return { ...client, running, warned };

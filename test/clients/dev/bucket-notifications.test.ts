@@ -324,7 +324,7 @@ describe('bucket notifications', () => {
   });
 
   it.each([
-    ['all', 400, 0],
+    ['s3-filter-overlap,s3-filter-encoding', 400, 0],
     ['', 200, 1],
   ])(
     "with STRICT_POINTS='%s', answer overlapping filters with %i, and send %i events for a plain filter",

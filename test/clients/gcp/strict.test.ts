@@ -10,8 +10,7 @@ const subscription = subscriptionName('mail');
 
 describe.each([true, false])('with strict mode %s', (isStrict) => {
   async function start() {
-    const points = isStrict ? 'all' : '';
-    const config = { strict: { points }, connectors: { pubSub: { topics: [{ name: 'declared' }] } } };
+    const config = { connectors: { pubSub: { topics: [{ name: 'declared' }] } } };
     const server = await startStrictServer(isStrict, { connectors: ['gcp'], config });
     const clients = connectClients(server.running.address('gcp').port);
     onTestFinished(() => clients.close());

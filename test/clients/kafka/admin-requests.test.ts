@@ -152,7 +152,7 @@ it.each([true, false])(
     const topics = [{ name: 'week' }, { name: 'for-ever', configs: { 'retention.ms': '-1' } }];
     const { wire, warnings } = await start({
       config: {
-        strict: { enable: true, points: enable ? 'kafka-expired-on-arrival' : 'all' },
+        strict: { enable: true, points: enable ? 'kafka-expired-on-arrival' : '' },
         connectors: { kafka: { topics } },
       },
     });
@@ -169,8 +169,8 @@ it.each([true, false])(
 );
 
 it.each([
-  ['', ErrorCode.NONE],
-  ['all', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
+  ['-kafka-auto-creation', ErrorCode.NONE],
+  ['', ErrorCode.UNKNOWN_TOPIC_OR_PARTITION],
 ])(
   "answers the request that creates a topic, with the strict points '%s', with the code %i",
   async (points, code) => {

@@ -26,9 +26,7 @@ async function succeeding(result: Promise<unknown>, expected: unknown): Promise<
 
 describe.each([true, false])('with strict mode %s', (isStrict) => {
   async function start(serviceBus: Declared = {}, morePoints = '') {
-    const points = isStrict
-      ? `all,servicebus-partitioned-entities,servicebus-batch-deletion${morePoints}`
-      : '';
+    const points = isStrict ? `servicebus-partitioned-entities,servicebus-batch-deletion${morePoints}` : '';
     const config = { testApi: { enable: true }, strict: { points }, connectors: { serviceBus } };
     const server = await startStrictServer(isStrict, { connectors: ['service-bus'], config });
     const namespace = new Namespace(() => server.running);

@@ -227,7 +227,7 @@ describe('waitForConsumer', () => {
 });
 
 it('enforces the chosen strict points', async () => {
-  const { methods } = await startHostedBroker({ strictPoints: ['all'] });
+  const { methods } = await startHostedBroker({ strict: true });
   onTestFinished(() => methods.stop());
   const before = methods.now();
   await methods.advance({ advanceMs: 86_400_000 });

@@ -55,7 +55,7 @@ it('puts SNS_CERT_URL_HOST into the certificate URL, and still serves the certif
   const environment = { SNS_CERT_URL_HOST: 'sns.example.invalid' };
   const { config } = await readConfig({ environment, flags: new Map([['profile', 'dev']]), all: false });
   const { snsCertUrlHost } = config.connectors.aws;
-  const kit = await start({ connectors: { aws: { ...aws, snsCertUrlHost } } });
+  const kit = await startKit({ connectors: { aws: { ...aws, snsCertUrlHost } } });
   await kit.sns.publish({ TopicArn: topicArn('news'), Message: 'hello' });
   const { envelope } = await kit.waitForMessage({ channel: 'sqs.orders', ...PATIENT });
   const { origin, pathname } = new URL(String(envelope?.['SigningCertURL']));

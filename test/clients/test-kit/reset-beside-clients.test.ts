@@ -17,8 +17,8 @@ function removeDeadlines(): void {
 }
 
 describe('a full reset beside a consumer', () => {
-  it('warns by default, and a later failure names the reset', async () => {
-    const mq = await startKit({}, { strict: true });
+  it('warns without strict mode, and a later failure names the reset', async () => {
+    const mq = await startKit();
     const channel = await mq.amqp();
     await channel.assertQueue('jobs');
     await channel.consume('jobs', () => undefined);

@@ -5,7 +5,7 @@ import { parse } from 'yaml';
 import { connected } from '../kafka/kafka-server.ts';
 import { startKit, topicArn } from './rig.ts';
 
-const strict = { points: ['all'] };
+const strict = { enable: true };
 
 it('warns in every kit about a point that takes effect without an error', async () => {
   const aws = { queues: ['jobs'], topics: [{ name: 'news', subscriptions: [{ queue: 'jobs' }] }] };
@@ -17,7 +17,7 @@ it('warns in every kit about a point that takes effect without an error', async 
   expect((await mq.post('reset')).json).toEqual({});
 });
 
-it("delivers through the manual's subscription with all points", async () => {
+it("delivers through the manual's subscription in strict mode", async () => {
   const page = readFileSync(new URL('../../../docs/configuration.md', import.meta.url), 'utf8');
   const { connectors } = parse(/### SQS and SNS\s+```yaml([^`]+)/.exec(page)![1]!);
   const [topic] = connectors.aws.topics;

@@ -9,9 +9,9 @@ import { MINUTE, PATIENT, startEndpoint, startKit, topicArn } from './rig.ts';
 
 const NOW = { timeoutMs: 0 };
 
-/** A strict broker, with checks of the exact number of matches. */
+/** A strict broker whose queues need no policy, with checks of the exact number of matches. */
 async function start(connectors: object, more: object = {}) {
-  const mq = await startKit({ connectors, strict: { enable: true }, ...more });
+  const mq = await startKit({ connectors, strict: { enable: true, points: '-sqs-sender-policy' }, ...more });
   const none = (channel: string, query: object = {}) => mq.expectNoMessage({ channel, ...query, ...NOW });
   return {
     ...mq,

@@ -33,8 +33,8 @@ describe('waitUntilIdle', () => {
     await Promise.all([mq.waitUntilIdle({ channel: ORDERS, ...PATIENT }), mq.consumer('billing')]);
   });
 
-  it('only warns by default, also about a stream behind an exchange', async () => {
-    const mq = await startKit(STREAM, { strict: true });
+  it('only warns without strict mode, also about a stream behind an exchange', async () => {
+    const mq = await startKit(STREAM);
     const channel = await mq.amqp();
     await channel.bindQueue('audit', 'amq.fanout', '');
     channel.publish('amq.fanout', '', Buffer.from('x'));
@@ -72,8 +72,8 @@ describe('waitUntilIdle', () => {
     await mq.waitUntilIdle(PATIENT);
   });
 
-  it('only warns by default about a delay fault', async () => {
-    const mq = await startKit(QUEUE, { strict: true });
+  it('only warns without strict mode about a delay fault', async () => {
+    const mq = await startKit(QUEUE);
     await mq.addFault({ channel: 'sqs.jobs', kind: 'delay', delayMs: DAY });
     await mq.send('jobs', 'x');
     await mq.waitUntilIdle(PATIENT);

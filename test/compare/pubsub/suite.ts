@@ -14,7 +14,7 @@ export const suite: Suite<Step> = {
       ? "Java or Google's Pub/Sub emulator is missing. Install the Cloud SDK with it."
       : undefined,
   page: 'test/compare/README.md',
-  environment: { STRICT_POINTS: 'all' },
+  environment: { STRICT_ENABLE: 'true' },
   differences: DIFFERENCES,
   clusterDifferences: [],
   variations: ['pauses', 'disk'],

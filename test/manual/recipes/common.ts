@@ -42,7 +42,7 @@ export function withKit(given = '', then = ''): Step {
       import { SQS } from '@aws-sdk/client-sqs';
       import { startTestBroker } from 'polymq/testing';
       const { FIXTURES } = process.env;
-      const mq = await startTestBroker({ strict: true, strictPoints: ['all'], config: FIXTURES + '/shop.yaml' });
+      const mq = await startTestBroker({ strict: true, config: FIXTURES + '/shop.yaml' });
       Object.assign(process.env, mq.env);
       const shop = (...tasks) => execFileSync('node', [FIXTURES + '/shop.mjs', ...tasks]);
       const sqs = new SQS();

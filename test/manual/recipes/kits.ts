@@ -121,7 +121,7 @@ def test_calls(polymq):
       'config = ': junit(
         'BLOCK class OrderTest { @Test void starts(TestBroker mq) { mq.waitUntilIdle(channel("sqs.orders")); } }',
       ),
-      'mq.trace': junit(`@PolymqTest(strictPoints = "all", configFile = "test/manual/fixtures/shop.yaml")
+      'mq.trace': junit(`@PolymqTest(configFile = "test/manual/fixtures/shop.yaml")
         class OrderTest { @Test void calls(TestBroker mq) { Shop.run(mq.env(), "sqs kafka kafka billing"); BLOCK } }`),
     },
   },
@@ -143,7 +143,7 @@ def test_calls(polymq):
         }`),
       'mq.Trace': goTest(`import ("encoding/json"; "os"; "testing"; "time"; "polymq.invalid/polymq")
         func TestCalls(t *testing.T) {
-          mq := polymq.Start(t, polymq.StrictPoints("all"), polymq.ConfigFile(os.Getenv("FIXTURES") + "/shop.yaml"))
+          mq := polymq.Start(t, polymq.ConfigFile(os.Getenv("FIXTURES") + "/shop.yaml"))
           run(mq.Env, "sqs billing")
           var order struct{ Total int }
           BLOCK
@@ -171,7 +171,7 @@ def test_calls(polymq):
         'var output = Console.Out;\nBLOCK\nawait mq.WaitUntilIdleAsync("servicebus.orders");',
       ),
       'mq.TraceAsync': dotnet(`var file = Environment.GetEnvironmentVariable("FIXTURES") + "/shop.yaml";
-        await using var mq = await TestBroker.StartAsync(new() { StrictPoints = ["all"], ConfigFile = file });
+        await using var mq = await TestBroker.StartAsync(new() { ConfigFile = file });
         await Run(mq.Env, "service-bus");
         BLOCK`),
       AddExecutable: { notRun: "Aspire's packages are only on nuget.org." },

@@ -22,7 +22,8 @@ export function importCommand(program: Command, terminal: Terminal): void {
     );
   addImportOptions(command).action(
     async (files: readonly string[], flags: { readonly strictPoints?: string }) => {
-      const problems = strictPointProblems(flags.strictPoints ?? '');
+      // The variable may be meant for a broker in strict mode.
+      const problems = strictPointProblems(true, flags.strictPoints ?? '');
       if (problems.length > 0) throw new CommandFailure(EXIT.usage, problems);
       try {
         const { values, chartValues, notes, requireComplete } = await readImports({

@@ -67,7 +67,7 @@ export const EVENTS_POINTS = strictPoints('EventBridge', {
       '[Input transformation](https://docs.aws.amazon.com/eventbridge/latest/userguide/eb-transform-target-input.html)',
   },
   'events-escaped-placeholder': {
-    level: 'warning',
+    isWarning: true,
     rule: "An `InputTemplate` must not have a placeholder in the form `\\u003cid\\u003e`, which Terraform's `jsonencode` writes. AWS accepts it, but never fills it.",
     otherwise: 'It is accepted, and never filled.',
     source: '[jsonencode](https://developer.hashicorp.com/terraform/language/functions/jsonencode)',

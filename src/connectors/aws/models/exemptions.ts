@@ -17,7 +17,7 @@ const EXEMPTIONS: readonly Exemption[] = [
   { service: 'sns', path: /^(?!TagResource\.Tags\.Value$)/, kinds: ['required'] },
   { service: 'sns', path: /\.(Tags\.(Key|Value)|PhoneNumber)$/, kinds: ['min', 'max', 'pattern'] },
   { service: 'sns', path: /\.ResourceArn$/, kinds: ['min'] },
-  // These belong to older points, which plain strict mode enforces, and which `STRICT_POINTS` can turn off by name.
+  // These have points of their own, which `STRICT_POINTS` can turn off by name.
   { service: 'events', path: /^PutEvents\.Entries\.Resources$/ },
   { service: 'events', path: /\.InputPathsMap\.key$/ },
   { service: 'events', path: /^PutTargets\..*\.(Header|QueryString)Parameters\./, kinds: ['max'] },

@@ -7,7 +7,7 @@ export const SNS_POINTS = strictPoints('SNS', {
     source: "AWS's error `Topic does not exist`",
   },
   'sns-filter-keys': {
-    level: 'warning',
+    isWarning: true,
     rule: 'A filter policy may have five keys. Nested keys and those in `$or` count. Versions of the source disagree about that.',
     otherwise: 'Only the keys at the top level count.',
     source:
@@ -20,7 +20,7 @@ export const SNS_POINTS = strictPoints('SNS', {
       '[Filter policy constraints](https://docs.aws.amazon.com/sns/latest/dg/subscription-filter-policy-constraints.html)',
   },
   'sns-filter-number': {
-    level: 'warning',
+    isWarning: true,
     rule: 'The bounds of `numeric` must lie between -1,000,000,000 and 1,000,000,000. The source does not say that AWS refuses others.',
     otherwise: 'Any number is accepted.',
     source:
@@ -32,13 +32,12 @@ export const SNS_POINTS = strictPoints('SNS', {
     source: '[Dead-letter queues](https://docs.aws.amazon.com/sns/latest/dg/sns-dead-letter-queues.html)',
   },
   'sns-message-structure-keys': {
-    level: 'warning',
+    isWarning: true,
     rule: 'A message with `MessageStructure=json` must not repeat a key. AWS documents this rule, but accepts such a message.',
     otherwise: 'The last value counts.',
     source: '[Publish](https://docs.aws.amazon.com/sns/latest/api/API_Publish.html)',
   },
   'sns-unsubscribe-confirmation': {
-    level: 'optional',
     rule: 'An endpoint gets an `UnsubscribeConfirmation` only after an unsigned request, such as its `UnsubscribeURL`.',
     otherwise: 'It also gets one after a signed `Unsubscribe`.',
     source: '[Unsubscribe](https://docs.aws.amazon.com/sns/latest/api/API_Unsubscribe.html)',

@@ -19,21 +19,18 @@ export const SQS_POINTS = strictPoints('SQS', {
       '[Dead-letter queues](https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/sqs-dead-letter-queues.html)',
   },
   'sqs-dead-letter-retention': {
-    level: 'optional',
     rule: "The retention period of a standard queue's dead letter counts from its first send, so it may expire as it arrives.",
     otherwise: 'It counts from its arrival in the dead-letter queue, as for FIFO queues.',
     source:
       '[Dead-letter queues](https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/sqs-dead-letter-queues.html)',
   },
   'sqs-dead-letter-at-receive': {
-    level: 'optional',
     rule: 'A message is dead-lettered by the receive that would exceed `maxReceiveCount`, so it stays in a queue that nobody polls.',
     otherwise: 'It is dead-lettered when its last delivery ends, without a warning.',
     source:
       '[SetQueueAttributes](https://docs.aws.amazon.com/AWSSimpleQueueService/latest/APIReference/API_SetQueueAttributes.html)',
   },
   'sqs-deduplication-scope': {
-    level: 'optional',
     rule: 'A `DeduplicationScope` that `SetQueueAttributes` changes applies after 60 seconds, the longest that AWS documents.',
     otherwise: 'It applies at once.',
     source:
@@ -46,7 +43,6 @@ export const SQS_POINTS = strictPoints('SQS', {
       '[Policy quotas](https://docs.aws.amazon.com/AWSSimpleQueueService/latest/SQSDeveloperGuide/quotas-policies.html)',
   },
   'sqs-sender-policy': {
-    level: 'optional',
     rule: "A queue's `Policy` must [allow the topic or rule](reference/aws.md#queue-policies) that sends to it. If not, the message goes to the sender's dead-letter queue, or is dropped.",
     otherwise: 'It is delivered.',
     source:

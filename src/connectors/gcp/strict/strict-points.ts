@@ -13,25 +13,21 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
     source: QUOTAS,
   },
   'pubsub-rest-publish-size': {
-    level: 'optional',
     rule: 'The JSON of a publish request over REST can have 10 MiB, which is about 7.8 MB of data.',
     otherwise: 'Only the size without JSON and Base64 counts.',
     source: MEASURED,
   },
   'pubsub-avro-omitted-field': {
-    level: 'optional',
     rule: 'An Avro message in JSON must have every field of one of the allowed revisions, even the fields with a default.',
     otherwise: 'A field with a default can be left out.',
     source: "[Avro's specification](https://avro.apache.org/docs/1.11.1/specification/#schema-record)",
   },
   'pubsub-reserved-prefix': {
-    level: 'optional',
     rule: 'An attribute key, or the id of a new topic or subscription, cannot begin with `Goog`, `GOOG` or any other spelling of `goog`.',
     otherwise: 'Only `goog` in lower case is refused.',
     source: MEASURED,
   },
   'pubsub-detached': {
-    level: 'optional',
     rule: 'On a detached subscription, `Acknowledge`, `ModifyAckDeadline` and `DetachSubscription` fail with `FAILED_PRECONDITION`.',
     otherwise: 'They have no effect.',
     source: MEASURED,
@@ -42,7 +38,6 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
     source: QUOTAS,
   },
   'pubsub-invalid-ack-status': {
-    level: 'optional',
     isRoutine: true,
     rule: 'With exactly-once delivery, a call with invalid ack ids fails with `INVALID_ARGUMENT`, and names only the ids that failed.',
     otherwise: 'It fails with `FAILED_PRECONDITION`, as in KubeMQ, and names valid ids as retryable.',
@@ -69,7 +64,7 @@ export const PUBSUB_POINTS = strictPoints('Pub/Sub', {
     source: PUBSUB_PROTO,
   },
   'pubsub-push-attribute': {
-    level: 'warning',
+    isWarning: true,
     rule: 'The only attribute of a `push_config` is `x-goog-version`. Google documents no other, but accepts them.',
     otherwise: 'Other attributes are stored and have no effect.',
     source: PUBSUB_PROTO,

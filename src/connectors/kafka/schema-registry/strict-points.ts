@@ -5,19 +5,17 @@ const VALIDATION =
 
 export const REGISTRY_POINTS = strictPoints('Schema registry', {
   'kafka-avro-default': {
-    level: 'optional',
     rule: "In a new Avro schema, a field's default must fit its type. That of a union may fit any branch.",
     otherwise: 'The schema is registered.',
     source: VALIDATION,
   },
   'kafka-avro-namespace': {
-    level: 'optional',
     rule: 'In a new Avro schema, each part of a namespace must be a valid name, so it cannot have a hyphen.',
     otherwise: 'The schema is registered.',
     source: VALIDATION,
   },
   'kafka-reference-after-reset': {
-    level: 'warning',
+    isWarning: true,
     rule: 'A reference must not name a version from before a reset if another has taken its place.',
     otherwise: 'It gets that other version.',
     source: '[The registry in tests](protocols/schema-registry.md#in-tests)',

@@ -22,13 +22,12 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     source: `${EXCEPTIONS}, ${QUOTAS}`,
   },
   'servicebus-full-entity': {
-    level: 'optional',
     rule: "`MaxSizeInMegabytes` counts messages in every state, dead letters too, and a topic's counts those of its fullest subscription.",
     otherwise: "Only a queue's active messages count.",
     source: QUOTAS,
   },
   'servicebus-partitioned-entities': {
-    level: 'warning',
+    isWarning: true,
     rule: 'At most 100 queues and topics can have `EnablePartitioning`. The Premium tier has no such limit.',
     otherwise: 'They only count towards the limit on all entities.',
     source: QUOTAS,
@@ -81,7 +80,6 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
       '[Transactions across entities](https://github.com/Azure/azure-sdk-for-net/blob/main/sdk/servicebus/Azure.Messaging.ServiceBus/samples/Sample06_Transactions.md)',
   },
   'servicebus-send-via-disabled': {
-    level: 'optional',
     rule: "A message that is sent via a queue to a disabled entity goes to that queue's transfer dead-letter queue.",
     otherwise: 'The link, the send or the commit is refused.',
     source: `[Dead-letter queues](${DOCS}/service-bus-dead-letter-queues)`,
@@ -98,7 +96,7 @@ export const SERVICE_BUS_POINTS = strictPoints('Service Bus', {
     source: QUOTAS,
   },
   'servicebus-batch-deletion': {
-    level: 'warning',
+    isWarning: true,
     rule: 'One batch deletion can ask for at most 500 messages. The Premium tier may allow 4,000.',
     otherwise: 'It deletes up to 4,000.',
     source: QUOTAS,

@@ -50,7 +50,7 @@ describe.each(Object.keys(MODELS))('the model of %s', (service) => {
   it(
     'is enforced just outside each constraint, and not just inside',
     async () => {
-      const { send, cases } = await start(service, 'all');
+      const { send, cases } = await start(service, '', true);
       const all = Object.entries(MODELS[service]!).flatMap(([operation, shape]) =>
         [...cases.of(shape, operation)].map((one) => ({ ...one, operation })),
       );
@@ -81,8 +81,8 @@ describe(POINT, () => {
   const TARGET = { Id: 'a', Arn: 'arn:aws:sqs:us-east-1:000000000000:a' };
   const LONG_ROLE = { Rule: 'a', Targets: [TARGET, { ...TARGET, Id: 'b', RoleArn: 'r'.repeat(1601) }] };
 
-  it('is not a part of plain strict mode', async () => {
-    const { send } = await start('events', '', true);
+  it('can be turned off in strict mode', async () => {
+    const { send } = await start('events', `-${POINT}`, true);
     expect((await send('PutTargets', LONG_ROLE)).error).toBeUndefined();
   });
 
@@ -107,11 +107,11 @@ describe(POINT, () => {
   });
 
   it("accepts the broker's own ARNs, and the attribute names that SQS accepts beyond its model", async () => {
-    const events = await start('events', 'all');
+    const events = await start('events', '', true);
     const { Arn } = (await events.send('DescribeEventBus', {})).output;
     expect(Arn).toContain(':kubemq:');
     expect((await events.send('ListRules', { EventBusName: Arn })).error).toBeUndefined();
-    const sqs = await start('sqs', 'all');
+    const sqs = await start('sqs', '', true);
     const { QueueUrl } = (await sqs.send('GetQueueUrl', { QueueName: 'a' })).output;
     const receive = { QueueUrl, AttributeNames: ['SentTimestamp'] };
     expect((await sqs.send('ReceiveMessage', receive)).error).toBeUndefined();
@@ -119,7 +119,7 @@ describe(POINT, () => {
 
   it('leaves the constraints of a point that is turned off alone', async () => {
     const off = ['role-arn', 'reserved-source', 'dead-letter-queue'].map((name) => `-scheduler-${name}`);
-    const { send, cases } = await start('scheduler', `all,${off.join()}`);
+    const { send, cases } = await start('scheduler', off.join(), true);
     const Target = {
       Arn: 'arn:aws:events:us-east-1:000000000000:event-bus/default',
       RoleArn: 'arn:aws:iam::1:user/a',

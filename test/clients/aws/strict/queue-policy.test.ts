@@ -3,8 +3,8 @@ import { arnOf } from '../../eventbridge/rig.ts';
 import { at, schedule } from '../../scheduler/rig.ts';
 import { HOUR, RoleArn, useBroker, type Rig } from './rig.ts';
 
-const all = await useBroker(true, {}, ['all']);
-const plain = await useBroker(true);
+const strict = await useBroker(true);
+const lenient = await useBroker(false);
 
 const QUEUE = arnOf('sqs', 'billing');
 const DEAD = arnOf('sqs', 'dead');
@@ -60,8 +60,8 @@ describe('a topic', () => {
       'a denial of another account': denying(from('arn:aws:sns:*:123456789012:*', 'ArnLike')),
     }),
   )('reaches a queue whose policy has %s', async ([, statements]) => {
-    await publish(all, statements);
-    expect(await outcome(all)).toEqual([1, 0]);
+    await publish(strict, statements);
+    expect(await outcome(strict)).toEqual([1, 0]);
   });
 
   it.for(
@@ -74,21 +74,21 @@ describe('a topic', () => {
       'a denial': denying({ Action: undefined, NotAction: 'sqs:ReceiveMessage' }),
     }),
   )('does not reach a queue whose policy has %s', async ([, statements]) => {
-    await publish(all, statements);
-    expect(await outcome(all)).toEqual([0, 1]);
+    await publish(strict, statements);
+    expect(await outcome(strict)).toEqual([0, 1]);
   });
 
   it('reaches a queue only once it has a policy', async () => {
-    const QueueUrl = await publish(all, []);
-    await all.sqs.setQueueAttributes({ QueueUrl, Attributes: policyOf([allow()]) });
-    await all.sns.publish({ TopicArn, Message: 'y' });
-    expect(await outcome(all)).toEqual([1, 1]);
+    const QueueUrl = await publish(strict, []);
+    await strict.sqs.setQueueAttributes({ QueueUrl, Attributes: policyOf([allow()]) });
+    await strict.sns.publish({ TopicArn, Message: 'y' });
+    expect(await outcome(strict)).toEqual([1, 1]);
   });
 
-  it('reaches any queue in plain strict mode, with a warning', async () => {
-    await publish(plain, []);
-    expect(await outcome(plain)).toEqual([1, 0]);
-    expect(plain.warnings).toEqual([expect.stringContaining('(sqs-sender-policy)')]);
+  it('reaches any queue without strict mode, with a warning', async () => {
+    await publish(lenient, []);
+    expect(await outcome(lenient)).toEqual([1, 0]);
+    expect(lenient.warnings).toEqual([expect.stringContaining('(sqs-sender-policy)')]);
   });
 });
 
@@ -98,14 +98,14 @@ describe('a rule', () => {
       Principal: { Service: 'events.amazonaws.com' },
       ...from(arnOf('events', `rule/${allowedRule}`)),
     });
-    await all.sqs.createQueue({ QueueName: 'billing', Attributes: policyOf([statement]) });
-    await all.rule(
+    await strict.sqs.createQueue({ QueueName: 'billing', Attributes: policyOf([statement]) });
+    await strict.rule(
       'default',
       'r',
       { source: ['shop'] },
       { Arn: QUEUE, DeadLetterConfig: { Arn: DEAD }, ...target },
     );
-    await all.put('default');
+    await strict.put('default');
   }
 
   it.for([
@@ -113,20 +113,20 @@ describe('a rule', () => {
     ['other', { RoleArn }],
   ] as const)("needs the queue's policy or a role (%#)", async ([rule, target]) => {
     await put(rule, target);
-    expect(await outcome(all)).toEqual([1, 0]);
+    expect(await outcome(strict)).toEqual([1, 0]);
   });
 
   it('otherwise leaves a dead letter that names the point', async () => {
     await put('other');
-    const letter = await all.mq.waitForMessage({ channel: 'sqs.dead', timeoutMs: 30_000 });
+    const letter = await strict.mq.waitForMessage({ channel: 'sqs.dead', timeoutMs: 30_000 });
     for (const text of ['NO_PERMISSIONS', 'sqs-sender-policy'])
       expect(JSON.stringify(letter)).toContain(text);
-    expect(await outcome(all)).toEqual([0, 1]);
+    expect(await outcome(strict)).toEqual([0, 1]);
   });
 });
 
 it('needs no policy for a schedule, which has a role', async () => {
-  await all.sqs.createQueue({ QueueName: 'billing' });
-  await all.scheduler.createSchedule(schedule('s', at(HOUR / 2), { Arn: QUEUE, Input: '{}' }));
-  expect(await outcome(all)).toEqual([1, 0]);
+  await strict.sqs.createQueue({ QueueName: 'billing' });
+  await strict.scheduler.createSchedule(schedule('s', at(HOUR / 2), { Arn: QUEUE, Input: '{}' }));
+  expect(await outcome(strict)).toEqual([1, 0]);
 });

@@ -17,7 +17,11 @@ const TURNED_OFF = ['sns-topic-missing', 'sqs-purged-recently', 'events-reserved
 
 const [strict, chosen, lenient, unused, overridden] = [
   await useBroker(true, {}, WARNINGS),
-  await useBroker(true, {}, ['all', ...TURNED_OFF.map((point) => `-${point}`)]),
+  await useBroker(
+    true,
+    {},
+    TURNED_OFF.map((point) => `-${point}`),
+  ),
   await useBroker(false),
   await useBroker(false),
   await useBroker(true, { lenient: true, purgeWaitSeconds: 0, recreateWaitSeconds: 0 }),

@@ -2,10 +2,10 @@ import { expect, it } from 'vitest';
 import { urlOf, useServer } from '../../../support/broker/server.ts';
 import { record, registryAt, WITH_REGISTRY } from './registry-client.ts';
 
-const server = useServer({ connectors: ['kafka'], config: { ...WITH_REGISTRY, strict: { enable: true } } });
+const server = useServer({ connectors: ['kafka'], config: WITH_REGISTRY });
 const choosy = useServer({
   connectors: ['kafka'],
-  config: { ...WITH_REGISTRY, strict: { enable: true, points: ['all'] } },
+  config: { ...WITH_REGISTRY, strict: { enable: true } },
 });
 const { ok, refusal, register } = registryAt(() => urlOf(server(), 'schema-registry'));
 const strict = registryAt(() => urlOf(choosy(), 'schema-registry'));
@@ -44,7 +44,7 @@ it('compares an imported message that moves to another package by its fields', a
 it.each([
   ['kafka-avro-default', record('A', { note: { type: 'string', default: null } }), "'A.note'"],
   ['kafka-avro-namespace', record('shop-db.A', {}), "'shop-db'"],
-])('enforces %s only when it is chosen, and only for a new schema', async (point, schema, named) => {
+])('enforces %s only in strict mode, and only for a new schema', async (point, schema, named) => {
   await register(point, schema);
   for (const path of ['', '/compatibility'])
     expect(await strict.refusal(`POST ${path}/subjects/${point}/versions`, { schema })).toMatch(

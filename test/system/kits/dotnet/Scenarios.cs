@@ -102,7 +102,7 @@ class Scenarios(TestBroker mq)
 
     public async Task Points()
     {
-        await using var own = await TestBroker.StartAsync(new() { StrictPoints = ["all", "-clock-after-reset"] });
+        await using var own = await TestBroker.StartAsync(new() { StrictPoints = ["-clock-after-reset"] });
         Equal(true, await StaysAheadAfterReset(own));
     }
 

@@ -141,7 +141,7 @@ func TestErrors(t *testing.T) {
 }
 
 func TestPoints(t *testing.T) {
-	mq := polymq.Start(t, polymq.StrictPoints("all", "-clock-after-reset"))
+	mq := polymq.Start(t, polymq.StrictPoints("-clock-after-reset"))
 	equal(t, staysAheadAfterReset(t, mq), true)
 }
 

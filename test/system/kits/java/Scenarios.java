@@ -145,7 +145,7 @@ class Scenarios {
   }
 
   @Nested
-  @PolymqTest(strictPoints = {"all", "-clock-after-reset"})
+  @PolymqTest(strictPoints = {"-clock-after-reset"})
   class ChosenPoints {
     @Test
     void points(TestBroker mq) {

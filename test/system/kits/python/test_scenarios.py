@@ -111,7 +111,7 @@ def test_errors(polymq, orders):
     assert [entry["Code"] for entry in sent["Failed"]] == ["RequestThrottled"]
 
 
-@pytest.mark.polymq(strict_points=["all", "-clock-after-reset"])
+@pytest.mark.polymq(strict_points=["-clock-after-reset"])
 def test_points(polymq):
     before = polymq.clock.now()
     polymq.clock.advance(timedelta(days=1))

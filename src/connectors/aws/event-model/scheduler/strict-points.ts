@@ -22,7 +22,7 @@ export const SCHEDULER_POINTS = strictPoints('EventBridge Scheduler', {
     source: '[Target](https://docs.aws.amazon.com/scheduler/latest/APIReference/API_Target.html)',
   },
   'scheduler-escaped-placeholder': {
-    level: 'warning',
+    isWarning: true,
     rule: "`Input` must not have a placeholder in the form `\\u003caws.scheduler.execution-id\\u003e`, which Terraform's `jsonencode` writes. AWS accepts it, but never fills it.",
     otherwise: 'It is accepted, and never filled.',
     source: '[jsonencode](https://developer.hashicorp.com/terraform/language/functions/jsonencode)',

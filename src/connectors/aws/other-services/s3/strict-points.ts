@@ -7,14 +7,12 @@ export const S3_POINTS = strictPoints('S3 notifications', {
     source: "AWS's error `Unable to validate the following destination configurations`",
   },
   's3-filter-overlap': {
-    level: 'optional',
     rule: 'Two notification configurations of a bucket must not match the same event of the same key.',
     otherwise: 'Both get the event.',
     source:
       '[Filtering](https://docs.aws.amazon.com/AmazonS3/latest/userguide/notification-how-to-filtering.html)',
   },
   's3-filter-encoding': {
-    level: 'optional',
     rule: 'A filter matches the URL-encoded key, so it needs `+` for a space and `%3D` for `=`.',
     otherwise: 'It also matches the plain key.',
     source:

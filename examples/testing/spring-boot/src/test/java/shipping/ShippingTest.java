@@ -13,7 +13,7 @@ import polymq.testing.PolymqTest;
 import polymq.testing.TestBroker;
 
 @SpringBootTest
-@PolymqTest(strictPoints = "all")
+@PolymqTest
 class ShippingTest {
   /** A wait returns as soon as it is met, so a long limit costs nothing. */
   static final Duration TIMEOUT = Duration.ofSeconds(30);

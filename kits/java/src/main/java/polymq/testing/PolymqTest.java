@@ -33,7 +33,7 @@ public @interface PolymqTest {
   /** Whether likely mistakes fail, such as a check on an unknown channel. */
   boolean strict() default true;
 
-  /** Further strict points to enforce. "all" means every point, and "-NAME" turns one off. */
+  /** Strict points to add or remove: "NAME" enforces one, and "-NAME" turns one off. */
   String[] strictPoints() default {};
 
   /** Whether to open the usual ports, such as 5672, in place of free ones. The start fails if one is taken. */
