@@ -213,6 +213,7 @@ export default defineConfig({
         include: HEAVY.filter((files) => files.includes('/cluster-faults/')),
       },
       { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
+      { name: 'manual:previous', ...real, include: ['test/manual/previous-release.test.ts'] },
       { name: 'faults:failover', ...hosts, include: ['test/cluster-faults/{failover,lease-ends}/*.test.ts'] },
       { name: 'faults:cluster', ...hosts, include: [HOST_FAULTS], exclude: HEAVY },
       {

@@ -51,6 +51,10 @@ function compare(protocol: string, seed: string, ...flags: string[]): Promise<Co
   return runScript('../test/compare/run.ts', [protocol, '--seed', seed, '--scripts', '30', ...flags]);
 }
 
+function runManual(project: string, pages: readonly string[]): Promise<Counts> {
+  return runVitest([`--project=manual:${project}`], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } });
+}
+
 function runSeeded(files: readonly string[], seed: string): Promise<Counts> {
   return runVitest(files, { env: { POLYMQ_TEST_SEED: seed, POLYMQ_TEST_SCALE: '0.1' } });
 }
@@ -96,7 +100,8 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   arm64: (args) => runScript('test-arm64.ts', args),
   azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
   simulations: (args) => runScaled(true, args),
-  manual: (pages) => runVitest(['--project=manual:pages'], { env: { POLYMQ_TEST_PAGES: pages.join(' ') } }),
+  manual: (pages) => runManual('pages', pages),
+  'previous-manual': (pages) => runManual('previous', pages),
   examples: (args) => runScript('test-examples.ts', args),
   'new-seeds': tryNewSeeds,
 };
@@ -136,7 +141,9 @@ await inTurn('upgrade', 'programs', 'seeds');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),
-  inTurn('arm64', 'azure').then(() => Promise.all([inTurn('simulations'), inTurn('manual')])),
+  inTurn('arm64', 'azure').then(() =>
+    Promise.all([inTurn('simulations'), inTurn('manual', 'previous-manual')]),
+  ),
 ]);
 await inTurn('new-seeds');
 console.log([`== ${secondsSince(0)} s in all`, ...summary].join('\n'));

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, describe, expect, it } from 'vitest';
 import { watchOutput } from '../support/harness/internal-errors.ts';
-import { readBlocks } from './blocks.ts';
+import type { Block } from './blocks.ts';
 import { isRunHere, planPage, type PlannedBlock, type Recipe } from './plan.ts';
 import { canSandbox, Sandbox } from './sandbox.ts';
 
@@ -137,7 +137,11 @@ class PageRun {
 }
 
 /** One test for each block that runs here. */
-export function describePages(pages: readonly string[], recipes: Readonly<Record<string, Recipe>>): void {
+export function describePages(
+  pages: readonly string[],
+  recipes: Readonly<Record<string, Recipe>>,
+  readBlocks: (page: string) => readonly Block[],
+): void {
   const isPossible = canSandbox();
   for (const page of pages) {
     const recipe = recipes[page] ?? {};

@@ -1,0 +1,13 @@
+// The examples of the previous release's manual that need an upgrade step. Empty the list after a release.
+
+export interface Break {
+  readonly page: string;
+  /** A text that only one block of the page has. */
+  readonly from: string;
+  /** That text after the upgrade step. */
+  readonly to: string;
+  /** The words of the step in the changelog. */
+  readonly step: string;
+}
+
+export const BREAKS: readonly Break[] = [];
