@@ -48,6 +48,7 @@ const FIXED_NAMES: Readonly<Record<string, string>> = {
 const EXEMPT_FILES: Readonly<Record<string, string>> = {
   'src/app/import/terraform/shown.ts': "It reads the field `deposed` of Terraform's state.",
   'CHANGELOG.md': 'It says what was renamed.',
+  'docs/reference/upgrade-notes.md': 'It says what was renamed.',
   [relative(root, import.meta.filename).replaceAll('\\', '/')]: 'It lists the words.',
 };
 
