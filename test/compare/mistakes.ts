@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { build, compileModules } from '../explorer/mistakes/builds.ts';
+import { build } from '../explorer/mistakes/builds.ts';
 import { readSet, type Mistake } from '../explorer/mistakes/sets.ts';
 import { temporaryFolder } from '../support/harness/folder.ts';
 import type { Comparison, Failure } from './comparison.ts';
@@ -20,11 +20,8 @@ export async function findMistakes(
   const { signal } = new AbortController();
   let missed = 0;
   try {
-    const modules = await compileModules({ folder: folder.path, signal });
     for (const mistake of mistakes) {
-      await comparison.start(
-        await build({ folder: join(folder.path, mistake.name), signal }, modules, mistake),
-      );
+      await comparison.start(await build({ folder: join(folder.path, mistake.name), signal }, mistake));
       const failures: Failure[] = [];
       const onFailure = (failure: Failure): boolean => failures.push(failure) === 0;
       await search(comparison, seededScripts(comparison, seed, scripts), { lanes, onFailure });

@@ -14,12 +14,11 @@ const VERDICT_CHARS_MAX = 200;
 
 const options = new Command('npm run explore:mistakes --')
   .description('Plants one mistake at a time in a temporary build, and counts how many the explorer catches.')
-  .option('--set <number>', 'the set of mistakes', parseWholeNumber, 3)
-  .option('--only <names>', 'only these mistakes of the set, separated by commas', (text) => text.split(','))
+  .option('--only <names>', 'only these mistakes, separated by commas', (text) => text.split(','))
   .option('--minutes <number>', "the explorer's time for each mistake", parseMinutes, 5)
   .option('--seed <number>', 'the first seed for each mistake', parseWholeNumber, 1)
   .parse()
-  .opts<{ set: number; only?: string[]; minutes: number; seed: number }>();
+  .opts<{ only?: string[]; minutes: number; seed: number }>();
 
 const counts = { caught: 0, missed: 0, error: 0, 'false alarm': 0 };
 const stopping = new AbortController();
@@ -72,7 +71,7 @@ async function measure(workspace: Workspace, mistake: Mistake, unchanged: string
 }
 
 async function measureSet(workspace: Workspace): Promise<void> {
-  const mistakes = readSet(join(import.meta.dirname, `set-${options.set}.json`), options.only);
+  const mistakes = readSet(join(import.meta.dirname, 'mistakes.json'), options.only);
   const unchanged = await build(workspace);
   for (const mistake of mistakes) {
     await inWorkspace((own) => measure(own, mistake, unchanged)).catch((error: unknown) => {
