@@ -3,7 +3,7 @@ const outside = (layers) => `^src/(?!(${layers})/)`;
 
 /** The parts of the core, from the bottom up. A part imports only itself and those before it, type imports included. */
 const CORE_ORDER = [
-  '(batch-types|browse-types|call-types|channel-name|commit-types|dead-letter-types|drop-reasons|errors|group-names|group-types|lease-ends|lock-types|log-types|message|message-codec|progress-types|queue-stats-types|queue-types|reclaim-types|released-lease-ends|waiting-types|window-types)\\.ts$',
+  '(batch-types|browse-types|call-types|channel-name|commit-types|dead-letter-types|drop-reasons|errors|group-names|group-types|lease-ends|lock-types|log-types|message|message-codec|progress-types|queue-stats-types|queue-types|reclaim-types|waiting-types|window-types)\\.ts$',
   'ports/',
   'records/',
   'strict/',
@@ -152,6 +152,13 @@ module.exports = {
       to: {
         path: '^(node:)?(fs|fs/promises|net|tls|http|http2|https|dgram|child_process|cluster|worker_threads)$',
       },
+    },
+    {
+      name: 'connectors-know-no-formats',
+      comment: 'the store records its features when it opens',
+      severity: 'error',
+      from: { path: '^src/connectors/' },
+      to: { path: '^src/core/(ports/store-features|recovery/raise-format)\\.ts$' },
     },
     {
       name: 'journal-knows-core',

@@ -1,17 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The commit of the current release. Change it when a new release is made. */
+/** The commit of the previous release, beside which a node runs. Change it when a new release is made. */
 export const RELEASE = 'e0fc84b6b7556e5ff2d9af9bfc98fec02e4768c3';
-/** 0.7.0, the oldest release beside which a node runs. */
-export const RELEASE_BEFORE_NODE_26 = 'a2c565794b19f9272a3b398e74ddece0a4556dbd';
-/** 0.6.0, the last release beside which a node does not run, and whose clusters have format 13. */
-export const RELEASE_BEFORE_SHARE_GROUPS = '5f5888db42fc3fc28680aaab81afb3bf8e0fd191';
-/** 0.4.0, whose clusters need a migration, and whose `polymq secure` kept no key of its authority. */
-export const RELEASE_BEFORE_FINALIZE = '28700c20a351a65fc195a4366fab18abdc702f3e';
-/** Tests use this release to show what happens when a node lacks a feature. */
-export const RELEASE_BEFORE_KAFKA = '95c202c632fb83eceec8244493fc5222cb5f69ab';
 
 const root = join(import.meta.dirname, '..');
 const folderOf = (commit: string): string => join(root, '.cache/releases', commit.slice(0, 7));
@@ -56,9 +48,8 @@ export function buildRelease(commit: string): string | undefined {
   );
   // The release's own build would take ten times as long, for a console and declarations that no test uses.
   run(unfinished, process.execPath, join(root, 'scripts/build-modules.js'), 'dist', 'src');
-  // From 0.4.0 on, a release does not install its largest libraries. It gets this checkout's versions of them.
-  if (readFileSync(join(unfinished, 'package.json'), 'utf8').includes('"#vendor/*"'))
-    run(unfinished, process.execPath, join(root, 'scripts/build-vendor.js'), 'dist');
+  // A release does not install its largest libraries. It gets this checkout's versions of them.
+  run(unfinished, process.execPath, join(root, 'scripts/build-vendor.js'), 'dist');
   renameSync(unfinished, folder);
   return folder;
 }

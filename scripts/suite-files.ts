@@ -56,12 +56,11 @@ export const HEAVY = files([
   'system/other-languages/recovery/*',
   'system/other-languages/service-bus/*',
   'system/other-languages/stomp/clients',
-  'system/cluster/{amqp-nodes,amqp-transfer,cut-off,eventbridge,growth,kafka-transfer,memory-at-rest,node-life,older-releases,waiting-consumers}',
+  'system/cluster/{amqp-nodes,amqp-transfer,cut-off,eventbridge,growth,kafka-transfer,memory-at-rest,node-life,waiting-consumers}',
   'deploy/files/{image-build,migration-pages,nats-settings,secured}',
   'system/examples/examples',
   'system/kits/{dotnet,kits,spring-boot}',
   'system/nats/{access,health,limits,permissions,slow,storage,wait}',
-  'system/store/going-back',
   'system/shells/completion',
   'system/{browser,cluster}/new-connector.mocked',
 ]);

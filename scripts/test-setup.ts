@@ -21,14 +21,7 @@ import {
 import { temporaryFolder } from '../test/support/harness/folder.ts';
 import { RABBITMQ_4, rabbitMq4Installed } from '../test/clients/amqp/rabbitmq.ts';
 import { buildCurrentNats } from './build-nats.ts';
-import {
-  buildRelease,
-  RELEASE,
-  RELEASE_BEFORE_NODE_26,
-  RELEASE_BEFORE_FINALIZE,
-  RELEASE_BEFORE_KAFKA,
-  RELEASE_BEFORE_SHARE_GROUPS,
-} from './build-release.ts';
+import { buildRelease, RELEASE } from './build-release.ts';
 import { installDebianPackages } from './debian-packages.ts';
 import { PORTABLE_NODE } from './portable-node.ts';
 import { isLocalPortable } from './release/node-runtimes.ts';
@@ -172,10 +165,6 @@ if (extended) {
 }
 const isCached = fillNpmCache();
 const release = buildRelease(RELEASE);
-buildRelease(RELEASE_BEFORE_NODE_26);
-buildRelease(RELEASE_BEFORE_FINALIZE);
-if (extended) buildRelease(RELEASE_BEFORE_KAFKA);
-if (extended) buildRelease(RELEASE_BEFORE_SHARE_GROUPS);
 await background;
 
 lookAgain();

@@ -71,15 +71,6 @@ export const BROKER: Topic = {
       responses: { 200: ['The cluster as this node sees it.', 'Cluster'] },
       errors: [404],
     },
-    'POST /api/v1/cluster/finalize': {
-      id: 'finalizeCluster',
-      summary: "Finalize a cluster's upgrade",
-      description:
-        'It changes nothing, because this release serves only finalized clusters. A node of 0.7.0 raises the format, and answers 412 while an older node is a member. A single node answers 404.',
-      access: 'administrator',
-      responses: { 200: ['Nothing is left to finalize.', 'Finalized'] },
-      errors: [404, 412],
-    },
   },
 };
 

@@ -14,6 +14,7 @@ import type { TestApi } from '../ops/test-api/test-api.ts';
 import type { Traces } from '../ops/trace/traces.ts';
 import { coreLimits } from './core-limits.ts';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.ts';
+import { recordFeatures } from './store/features.ts';
 import { isNewStore, openJournal } from './store/journal.ts';
 import { hasDeclarations } from './serving/connectors.ts';
 import { Lifecycle, type Stage } from './serving/lifecycle.ts';
@@ -146,7 +147,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
   }
 
   #brokerStage(): Stage {
-    const { config, ids, log, limits } = this.#parts;
+    const { config, clock, ids, log, limits } = this.#parts;
     return {
       name: 'broker',
       start: async () => {
@@ -163,6 +164,13 @@ export class SingleNodeRoot implements Instance, RunningBroker {
           limits: { ...coreLimits(config), ...limits },
         });
         this.#hasStoredData = started(this.#journal).position > 0;
+        await recordFeatures({
+          broker: this.#broker,
+          journal: started(this.#journal),
+          clock: realTime(clock),
+          log,
+          signal: this.#stopping.signal,
+        });
         await this.#serving.security.recordIsolation(this.#broker, this.#isNewStore ? 'new' : 'used');
         await this.#rehearse(definitions);
         this.#serving.serve(this.#broker);

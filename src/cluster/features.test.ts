@@ -9,21 +9,21 @@ import { openBroker } from '../core/broker.ts';
 import type { Journal } from '../core/ports/journal.ts';
 import {
   featuresInUse,
-  NUMBERED_CALLS,
   STORE_FEATURE_KIND,
   STORE_FEATURES,
+  STORE_FORMAT,
   useStoreFeature,
 } from '../core/ports/store-features.ts';
 import { exportState, importState } from '../core/recovery/portable.ts';
 import { openDiskJournal } from '../journal/disk/index.ts';
 import { MemoryJournal } from '../journal/memory/index.ts';
+import { featureChanges, recordFeatures } from './catalog/record-features.ts';
 import type { MemberAbout } from './contract.ts';
 
 /** A feature that exists only here. Deleting it from the table turns this build into an older version. */
 const FEATURE = 'test-records';
 const FORMAT = 1_000;
 const base = { clock: new SystemClock(), log: silentLog };
-const asOlderRelease = (about: MemberAbout): MemberAbout => ({ ...about, host: 'old-host' });
 
 beforeEach(() => void STORE_FEATURES.set(FEATURE, FORMAT));
 afterEach(() => void STORE_FEATURES.delete(FEATURE));
@@ -42,17 +42,6 @@ async function diskStore(): Promise<{ open: () => Promise<Journal>; formatFile: 
 }
 
 describe('a feature that needs new records, on one node', () => {
-  it('leaves the released formats in place until it is used', async () => {
-    const store = await diskStore();
-    const broker = await openBroker({ ...base, journal: await store.open() });
-    await broker.change([{ do: 'put', kind: 'other', key: FEATURE, value: 1 }]);
-    await broker.close();
-    expect(JSON.parse(await store.formatFile())).toMatchObject({ format: 1 });
-    const journal = await store.open();
-    expect(await checkpointFormat(journal)).toBe(3);
-    await journal.close();
-  });
-
   it('makes an older version refuse the store, also after a restart and after an export and import', async () => {
     const [store, copy] = [await diskStore(), await diskStore()];
     const broker = await openBroker({ ...base, journal: await store.open() });
@@ -106,60 +95,70 @@ describe('a feature that needs new records, on one node', () => {
     onTestFinished(() => broker.close());
     await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow('Upgrade that node');
     await broker.checkpoint();
-    expect(await checkpointFormat(journal)).toBe(3);
+    expect(await checkpointFormat(journal)).toBe(STORE_FORMAT);
   });
 });
 
 describe('a feature that needs new records, in a cluster', () => {
-  function newCluster(): MemoryCluster {
+  /** A cluster that began before the feature existed. */
+  async function startCluster() {
+    STORE_FEATURES.delete(FEATURE);
     const cluster = new MemoryCluster({ partitions: 3 });
     onTestFinished(() => cluster.stop());
-    return cluster;
+    const leader = await cluster.join();
+    STORE_FEATURES.set(FEATURE, FORMAT);
+    return { cluster, leader };
   }
+
+  const lacking =
+    (feature: string, announce: (about: MemberAbout) => MemberAbout) =>
+    (about: MemberAbout): MemberAbout => ({
+      ...about,
+      features: String(announce(about)['features']).replace(feature, ''),
+    });
 
   it.each([
     ['a follower', 1, 0],
     ["the controller's leader", 0, 1],
   ])('is refused, with the node to upgrade, while %s lacks it', async (_title, older, asked) => {
-    const cluster = newCluster();
-    const nodes = [await cluster.join(), await cluster.join()] as const;
+    const { cluster, leader } = await startCluster();
+    const nodes = [leader, await cluster.join()] as const;
     const [olderNode, { broker }] = [nodes[older as 0 | 1], nodes[asked as 0 | 1]];
     const { announce } = olderNode;
-    olderNode.announce = asOlderRelease;
-    await expect(broker.change([useStoreFeature(FEATURE)])).rejects.toThrow(
+    olderNode.announce = (about) => ({ ...lacking(FEATURE, announce)(about), host: 'old-host' });
+    const record = () => recordFeatures({ leaseMs: 4, clusterClock: base.clock }, broker, featureChanges);
+    await expect(record()).rejects.toThrow(
       `Cannot use ${FEATURE} until every node of the cluster supports it. Node ${olderNode.id} on old-host runs an older`,
     );
     expect(featuresInUse(broker.registry)).not.toContain(FEATURE);
 
+    const recording = record();
     olderNode.announce = announce;
-    await broker.change([useStoreFeature(FEATURE)]);
+    await recording;
     for (const node of nodes) expect(featuresInUse(node.broker.registry)).toContain(FEATURE);
   });
 
-  it('lets no node serve under a leader whose upgrade is not finalized, until it is', async () => {
-    const cluster = newCluster();
-    const { broker } = await cluster.join();
-    await broker.change([{ do: 'remove', kind: STORE_FEATURE_KIND, key: NUMBERED_CALLS }]);
+  it('lets no node serve under a leader that is older than the previous release', async () => {
+    const { cluster, leader } = await startCluster();
+    const { announce } = leader;
+    leader.announce = lacking('site.unwanted', announce);
     const joining = cluster.join('gateway');
     await vi.waitUntil(() => cluster.nodes[1]?.broker.registry.count(STORE_FEATURE_KIND));
     await cluster.arrived();
     expect(cluster.nodes[1]?.node.access.isCurrent).toBe(false);
-    await broker.change([useStoreFeature(NUMBERED_CALLS)]);
+    leader.announce = announce;
     await joining;
   });
 
-  it.each([FEATURE, NUMBERED_CALLS])(
+  it.each([FEATURE, 'site.unwanted'])(
     'keeps the catalog from a node without %s that joins later, until it is upgraded',
     async (lacked) => {
-      const cluster = newCluster();
-      await (await cluster.join()).broker.change([useStoreFeature(FEATURE)]);
+      const { cluster, leader } = await startCluster();
+      await leader.broker.change([useStoreFeature(FEATURE)]);
       const joining = cluster.join('gateway');
       const late = cluster.nodes[1] as (typeof cluster.nodes)[number];
       const { announce } = late;
-      late.announce = (about) => ({
-        ...about,
-        features: String(announce(about)['features']).replace(lacked, ''),
-      });
+      late.announce = lacking(lacked, announce);
       await cluster.arrived();
       expect(late.node.access.isCurrent).toBe(false);
       late.announce = announce;

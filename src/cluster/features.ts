@@ -2,12 +2,12 @@
 // encoding that the other node knows, or name the node to upgrade. See docs/adr/0049.
 import { BrokerError } from '../core/errors.ts';
 import type { ServiceName } from '../core/ports/node-bus.ts';
-import { NUMBERED_CALLS, STORE_FEATURES } from '../core/ports/store-features.ts';
+import { STORE_FEATURES } from '../core/ports/store-features.ts';
 import type { Coordinator, Member, MemberAbout } from './contract.ts';
 
 /**
- * What a node announces beside its declared services: the calls and streams of the cluster's own protocols, and what it does in them. Never
- * rename one. 0.7.0 checks `lease.witness` and `outbox.routing`, so they stay in the list although this version takes them for granted.
+ * What a node announces beside its declared services: the calls and streams of the cluster's own protocols, and what it does in them. This
+ * version takes them all for granted, but the previous release refuses or distrusts a node that lacks one. So never rename or remove one.
  */
 const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
@@ -29,6 +29,9 @@ const NODE_FEATURES = [
 
 export type NodeFeature = (typeof NODE_FEATURES)[number];
 
+/** A feature that the previous release was the first to announce. */
+const SINCE_PREVIOUS_RELEASE: NodeFeature = 'site.unwanted';
+
 /** Adds this version's features to what a node reports in its heartbeat. */
 export function withFeatures(about: MemberAbout, services: readonly ServiceName[] = []): MemberAbout {
   const features = new Set([...NODE_FEATURES, ...services.map(({ name }) => name), ...STORE_FEATURES.keys()]);
@@ -43,23 +46,13 @@ export function announces({ about }: Member, feature: string): boolean {
 }
 
 /** The other nodes that have not announced the feature. */
-export function membersWithout(coordinator: Coordinator, feature: string): readonly Member[] {
+function membersWithout(coordinator: Coordinator, feature: string): readonly Member[] {
   return coordinator.members().filter((one) => one.id !== coordinator.self.id && !announces(one, feature));
 }
 
-/** Whether all other nodes announce the feature. A node whose first heartbeat has not arrived does not count. */
-export function isOnAllNodes(coordinator: Coordinator, feature: string): boolean {
-  return membersWithout(coordinator, feature).every(({ about }) => about === undefined);
-}
-
-/** Whether the member runs a release before 0.7.0, beside which this version does not run. */
+/** Whether the member runs a release before the previous one, beside which this version does not run. */
 export function isUnsupported(member: Member): boolean {
-  return member.about !== undefined && !announces(member, NUMBERED_CALLS);
-}
-
-/** Whether the member runs an earlier release than this one. */
-export function isOlder(member: Member): boolean {
-  return !announces(member, 'site.unwanted' satisfies NodeFeature);
+  return member.about !== undefined && !announces(member, SINCE_PREVIOUS_RELEASE);
 }
 
 /** Throws `precondition`, with the name of each node to upgrade, unless all other nodes announce these features. */

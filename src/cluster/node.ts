@@ -258,7 +258,6 @@ export class ClusterNode {
       log: own,
       limits: limitsOf(partition),
       peerPartitions,
-      catalog: this.broker,
       inheritsLeases: true,
       arrivedCallsAnswered: this.#parts.isClockManual
         ? undefined

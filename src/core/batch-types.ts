@@ -16,7 +16,7 @@ import type {
  * from 0. An offset never changes and is never reused. The core does not look inside a batch, except through `Translator.unpack`.
  *
  * The other log methods of `Broker` work on a batch log too. They see the committed records, whose sequence is their offset plus one, and an
- * event that they append takes one offset. Call `useStoreFeature(BATCH_LOGS)` before creating the first batch log.
+ * event that they append takes one offset.
  *
  * Every method rejects with `not-found` if the channel is not a batch log. Requests and results are plain data, because they cross nodes.
  */

@@ -20,7 +20,7 @@ import { RecordType, visitRecords } from './records/records.ts';
 import { NO_PEERS } from './ports/live-peers.ts';
 import { notLeader, UNCONTESTED } from './ports/leadership.ts';
 import { MessageEvents } from './ports/observer.ts';
-import { INDEX_PAGES, newFeaturesIn, STORE_FEATURE_KIND, useStoreFeature } from './ports/store-features.ts';
+import { newFeaturesIn } from './ports/store-features.ts';
 import { ChannelIds } from './queue/state/channels.ts';
 import type { GroupedQueue } from './queue/state/grouped-queue.ts';
 import { QueueService } from './queue/queue-service.ts';
@@ -54,7 +54,6 @@ export class BrokerLife {
   readonly #lastCheckpoint: () => boolean;
   readonly #inheritsLeases: boolean;
   readonly #requireOnAllNodes: BrokerOptions['requireOnAllNodes'];
-  readonly #catalog: BrokerOptions['catalog'];
   /** The changes that are raising the store's format. They write to the store outside the journal. */
   #raising: Promise<unknown> | undefined;
   #closing: Promise<void> | undefined;
@@ -66,7 +65,6 @@ export class BrokerLife {
     this.#lastCheckpoint = options.lastCheckpoint ?? (() => true);
     this.#inheritsLeases = options.inheritsLeases === true;
     this.#requireOnAllNodes = options.requireOnAllNodes;
-    this.#catalog = options.peerPartitions === undefined ? this : options.catalog;
     const scheduler = new Scheduler(options.clock);
     const timeouts = new Timeouts();
     const ids = options.ids ?? new SystemIds();
@@ -166,15 +164,7 @@ export class BrokerLife {
       });
     }
     journal.start(this.core.pipeline);
-    const housekeeping = new Housekeeping(
-      state,
-      this.changes,
-      { from, entries },
-      {
-        isInUse: () => this.#catalog?.registry.get(STORE_FEATURE_KIND, INDEX_PAGES) !== undefined,
-        use: this.#catalog?.change.bind(this.#catalog, [useStoreFeature(INDEX_PAGES)]),
-      },
-    );
+    const housekeeping = new Housekeeping(state, this.changes, { from, entries });
     this.#housekeeping = housekeeping;
     this.core.pipeline.lacksSpace = () => housekeeping.makeRoom();
     this.core.pipeline.tick = () => housekeeping.tick();
@@ -307,7 +297,7 @@ export class BrokerLife {
     this.logs.closeAll();
   }
 
-  /** Applies registry changes. If they use a store feature for the first time, the store's format is raised first. */
+  /** Applies registry changes. If they record a store feature for the first time, the store's format is raised first. */
   change(changes: readonly Change[]): Promise<readonly number[]> {
     const features = newFeaturesIn(changes, this.registry);
     const housekeeping = this.#housekeeping;

@@ -45,11 +45,6 @@ export interface BrokerOptions {
   readonly peerPartitions?: PeerPartitions;
   /** Throws unless every node of the cluster has these store features. Default: there are no other nodes. */
   readonly requireOnAllNodes?: (features: readonly string[]) => void;
-  /**
-   * Where a partition with peers finds and records the features that the store uses. Without `catalog`, such a partition
-   * never begins to use a feature.
-   */
-  readonly catalog?: Pick<OwnBroker, 'change' | 'registry'>;
   /** Whether `close` writes a last checkpoint. Default: true. False when a caught-up follower is waiting. */
   readonly lastCheckpoint?: () => boolean;
   /** The caller calls `NodeLeases.requeueRest`. By default that happens when the broker opens. */

@@ -29,7 +29,6 @@ import {
 import type { OutgoingMessage, Translator } from './message.ts';
 import type { OutboxRouter } from './outbox/outbox-router.ts';
 import { notLeader, UNCONTESTED } from './ports/leadership.ts';
-import { COMMITS, requireFeatureInUse } from './ports/store-features.ts';
 import { formOfSend } from './queue/enqueue/send-form.ts';
 import type { QueueService } from './queue/queue-service.ts';
 import type { DeadLetterRouter } from './dead-letter-types.ts';
@@ -150,11 +149,7 @@ export class LocalBroker implements OpenBroker {
   }
 
   commit(commit: Commit): Promise<CommitResult> {
-    return this.#asLeader(() => {
-      // Among several partitions only the controller has the registry, so the cluster's facade checks this.
-      if (this.#outboxPort === undefined) requireFeatureInUse(this.#life.registry, COMMITS);
-      return (this.#outboxPort ?? this.#queues.commits).commit(commit);
-    });
+    return this.#asLeader(() => (this.#outboxPort ?? this.#queues.commits).commit(commit));
   }
 
   receiveParked(request: ParkedRequest): Promise<readonly Delivery[]> {

@@ -62,8 +62,8 @@ export interface QueueLoad {
 export interface QueueActivity {
   /** Unix ms when the oldest ready or in-flight message was enqueued; 0 = none. An estimate beyond 1,000 groups or leases. */
   readonly oldestEnqueuedAt: number;
-  /** Unix ms since which it has always had a ready message, at the earliest the start; 0 = it has none. A leader of 0.7.0 leaves it out. */
-  readonly readySince?: number | undefined;
+  /** Unix ms since which it has always had a ready message, at the earliest the start; 0 = it has none. */
+  readonly readySince: number;
   /** Unix ms when the last receive began; 0 = none since the start. */
   readonly lastReceiveAt: number;
   /** Like `lastReceiveAt`, or when a wait, a consumer or a lock last ended. While a lock is held, this is the current time. */

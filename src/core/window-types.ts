@@ -5,7 +5,7 @@ import type { LeaseEnd } from './lease-ends.ts';
 
 /**
  * A window lets several consumers share a batch log as a queue. It has a state for each offset from the first unfinished record to the
- * last one that was delivered. Call `useStoreFeature(LOG_WINDOWS)` before creating the first one. See docs/adr/0093.
+ * last one that was delivered. See docs/adr/0093.
  */
 export interface WindowName {
   readonly channel: ChannelName;
@@ -30,7 +30,7 @@ export interface WindowLease {
   readonly endsAt: number;
   /** An earlier leader gave this lease, so its expiry is not counted as a delivery. */
   readonly isInherited?: true;
-  /** See `WindowLeaseRequest.fetch`. 0.7.0 does not store it. */
+  /** See `WindowLeaseRequest.fetch`. A lease in an old store has none. */
   readonly fetch?: number | undefined;
   /**
    * The lease holds a record's last allowed delivery, and the holder's node has yet to confirm that the holder has got the
@@ -136,3 +136,6 @@ export interface WindowEvent extends DeliveredRange {
 }
 
 export type DeadLetterTarget = { readonly log: ChannelName } | { readonly problem: string };
+
+/** The registry entry by which every node of a cluster knows that some partition has had a window. It is never removed. */
+export const WINDOWS_USED = { kind: 'log-windows', key: 'used' } as const;

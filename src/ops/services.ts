@@ -75,21 +75,21 @@ export type RouteCall =
 /** Finds entries of a node's audit log. */
 export const AUDIT = declareService<Call<AuditQuery, readonly Json<'AuditEntry'>[]>>({
   name: 'ops.audit',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
 /** Runs one of the `SnapshotSteps` for the partitions that a node leads. */
 export const BACKUP = declareService<Call<BackupStep>>({
   name: 'ops.backup',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
 /** Lists a node's connections, or closes one and says whether it was open. */
 export const CONNECTIONS = declareService<ConnectionCall>({
   name: 'ops.connections',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
@@ -97,7 +97,7 @@ export const CONNECTIONS = declareService<ConnectionCall>({
 export const GROUPS = declareService<GroupsCall>({ name: 'ops.groups', since: '0.8.0', ...fromMemory() });
 
 /** Reads the samples of a node's own partitions. */
-export const HISTORY = declareService<HistoryCall>({ name: 'ops.history', since: '0.7.0', ...fromMemory() });
+export const HISTORY = declareService<HistoryCall>({ name: 'ops.history', since: '0.8.0', ...fromMemory() });
 
 /** Returns what a node has found wrong with the progress of its queues and readers. */
 export const PROBLEMS = declareService<Call<Record<string, never>, Findings>>({
@@ -107,26 +107,26 @@ export const PROBLEMS = declareService<Call<Record<string, never>, Findings>>({
 });
 
 /** Says which routes a node runs. */
-export const ROUTES = declareService<RouteCall>({ name: 'ops.routes', since: '0.7.0', ...fromMemory() });
+export const ROUTES = declareService<RouteCall>({ name: 'ops.routes', since: '0.8.0', ...fromMemory() });
 
 /** Reports what a node's partitions have used of the storage quotas. */
 export const STORAGE_QUOTAS = declareService<Call<Record<string, never>, readonly TallyReport[]>>({
   name: 'ops.storage-quotas',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
 /** Reads a node's trace, and exchanges the rule of tracing. */
 export const TRACE = declareService<Call<TraceQuestion, TraceAnswer>>({
   name: 'ops.trace',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
 /** Searches a node's trace. */
 export const TRACE_SEARCH = declareService<Call<SearchQuestion, SearchAnswer>>({
   name: 'ops.trace-search',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
@@ -141,14 +141,14 @@ export const USAGE = declareService<Call<Record<string, never>, NodeUsage | unde
 /** Starts, reads or ends a node's part of a live watch. */
 export const WATCH = declareService<Call<WatchQuestion, WatchAnswer>>({
   name: 'ops.watch',
-  since: '0.7.0',
+  since: '0.8.0',
   ...fromMemory(),
 });
 
 /** Answers when the controller's leader has stored the declared routes. */
 export const ROUTES_DECLARED = declareService<Call<undefined, undefined>>({
   name: 'routes-declared',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: NOTHING,
   answer: NOTHING,

@@ -1,7 +1,6 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../src/core/channel-name.ts';
 import { PARKED, type CommittedSettlement } from '../../src/core/commit-types.ts';
-import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.ts';
 import type { Delivery } from '../../src/core/queue-types.ts';
 import { dead, message, on, queue, text, type Fixture } from './broker-fixture.ts';
 
@@ -36,8 +35,6 @@ export function commitsContract(f: Fixture): void {
   });
 
   describe('commits', () => {
-    beforeEach(() => f.broker.change([useStoreFeature(COMMITS)]));
-
     it('settles, cancels and sends together, with delays, duplicates and copies', async () => {
       const targets = ['a', 'b', 'c', 'd'].map(on);
       for (const channel of [queue, ...targets]) await f.create(channel, { dedupWindowMs: 60_000 });

@@ -1,6 +1,5 @@
-import { beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { AcquiredLock, AcquireRequest, GroupLock } from '../../src/core/lock-types.ts';
-import { COMMITS, useStoreFeature } from '../../src/core/ports/store-features.ts';
 import type { QueueSettings } from '../../src/core/queue-types.ts';
 import { everything } from './broker-commits.contract.ts';
 import { message, on, queue, text, type Fixture } from './broker-fixture.ts';
@@ -21,8 +20,6 @@ export function locksContract(f: Fixture): void {
     (await f.receive({ lock })).map((one) => `${text(one)} ${one.receiveCount}`);
 
   describe('group locks', () => {
-    beforeEach(() => f.broker.change([useStoreFeature(COMMITS)]));
-
     it.each([0, 60_000])(
       'gives a group to one holder, in order and many at a time (dedup: %d)',
       async (dedupWindowMs) => {

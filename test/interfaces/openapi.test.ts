@@ -70,7 +70,6 @@ describe('the OpenAPI document', { timeout: 120_000 }, () => {
     // test/deploy/files/monitoring.test.ts has a cluster, and test/system/browser/users.test.ts an identity provider.
     expect(successes.filter((one) => !seen.has(one))).toEqual([
       'GET /api/v1/cluster 200',
-      'POST /api/v1/cluster/finalize 200',
       'POST /api/v1/sign-in/start 200',
       'POST /api/v1/sign-in/finish 200',
     ]);

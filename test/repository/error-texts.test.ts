@@ -17,7 +17,6 @@ const MATCHING = new RegExp(
 
 /** The files that may match a text, and whose text it is. Our own errors have a kind and a code. */
 const ALLOWED = {
-  'src/app/cli/traces/trace-search.ts': "an older broker's admin API",
   'src/app/cli/client/connection-hints.ts': 'OpenSSL and Node.js',
   'src/base/file-error.ts': 'Node.js',
   'src/cluster/health/capacity-probe.ts': 'NATS gives the reasons of a failed placement only as text',

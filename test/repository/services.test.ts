@@ -25,11 +25,14 @@ const OPS = [
   'audit',
   'backup',
   'connections',
+  'groups',
   'history',
+  'problems',
   'routes',
   'storage-quotas',
   'trace',
   'trace-search',
+  'usage',
   'watch',
 ];
 const KAFKA_CALL = [1, 'counts', new Map([[1, 2n]])];
@@ -48,6 +51,7 @@ const EXCHANGES: readonly Exchange[] = [
   ['aws-fifo-publish', 'leader', JSON_VALUE, JSON_VALUE],
   ['aws-replay-progress', 'leader', JSON_VALUE, JSON_VALUE],
   ['aws-destination-turn', 'leader', KEY, [5, '5']],
+  ['kafka.shared-logs', 'node', JSON_VALUE, JSON_VALUE],
   ['servicebus-use', 'leader', KEY, NO_BYTES],
   ['native.amqp10-durables', 'node', KEY, YES],
   ['native.amqp10-dynamic-nodes', 'node', DELIVERY, NO_BYTES],

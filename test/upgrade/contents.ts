@@ -79,10 +79,8 @@ export interface ReleasedStore {
   readonly hasUsers?: true;
   readonly isolatesUsers?: true;
   readonly rabbitmqVersion?: '4.3';
-  /** The store format of its fixture `jetstream`, if that is later than 14, to which a start migrates it. */
-  readonly clusterFormat?: number;
   /**
-   * The clients filled a finalized cluster with spread AMQP queues, whose node was then killed. It has only the fixture `jetstream`,
+   * The clients filled a cluster with spread AMQP queues, whose node was then killed. It has only the fixture `jetstream`,
    * which the other stores get by importing their export.
    */
   readonly isCluster?: true;
@@ -107,20 +105,17 @@ export const STORES: readonly ReleasedStore[] = [
     hasBackup: true,
     hasUsers: true,
     isolatesUsers: true,
-    clusterFormat: 16,
   },
   {
     name: 'a2c56579/groups',
     samples: () => [...groups(), new ModulusHashSample()],
     hasBackup: true,
     rabbitmqVersion: '4.3',
-    clusterFormat: 18,
   },
   {
     name: 'a2c56579/cluster',
     samples: () => [...spreadOverPartitions(), ...groups()],
     isCluster: true,
-    clusterFormat: 17,
   },
   { name: 'e0fc84b6', samples: everyProtocol, hasBackup: true },
   {
@@ -129,7 +124,6 @@ export const STORES: readonly ReleasedStore[] = [
     hasBackup: true,
     hasUsers: true,
     isolatesUsers: true,
-    clusterFormat: 16,
   },
   {
     name: 'e0fc84b6/shared-users',
@@ -142,13 +136,11 @@ export const STORES: readonly ReleasedStore[] = [
     samples: () => [...groups(), new ModulusHashSample()],
     hasBackup: true,
     rabbitmqVersion: '4.3',
-    clusterFormat: 18,
   },
   {
     name: 'e0fc84b6/cluster',
     samples: () => [...spreadOverPartitions(), ...groups()],
     isCluster: true,
-    clusterFormat: 17,
   },
 ];
 

@@ -10,7 +10,6 @@ import type { ClusterPartition, ClusterSource } from '../../ops/cluster-status.t
 import { readiness, type Phase } from '../../ops/health.ts';
 import { sums } from '../../ops/overview.ts';
 import type { ApiSources } from '../serving/api-port.ts';
-import { finalize } from './finalize.ts';
 import type { Membership } from './membership.ts';
 import { nodesWithoutWork } from '../../cluster/health/nodes-without-work.ts';
 
@@ -98,11 +97,10 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
 
 function clusterSource(node: ClusterNode, membership: Membership): ClusterSource {
   const { coordinator } = membership.cluster;
-  const status = membership.statusSource(() => ({
+  return membership.statusSource(() => ({
     partitions: partitionsOf(node, membership),
     withoutWork: nodesWithoutWork(coordinator.members(), node.partitionCount),
   }));
-  return Object.assign(status, { finalize: () => finalize(node) });
 }
 
 const SUMMED_STATS = [

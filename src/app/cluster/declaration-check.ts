@@ -3,7 +3,6 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { stringifyExactJson } from '../../base/exact-json.ts';
 import type { Coordinator } from '../../cluster/contract.ts';
-import { isOnAllNodes, requireOnAllNodes } from '../../cluster/features.ts';
 import { reportOf } from '../../cluster/partitions/reports.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';
@@ -32,12 +31,6 @@ export async function checkDeclarations(
     ...parts,
     definitions,
     hasSurvivors: coordinator.members().some((one) => reportOf(one).takes > 0),
-    // A node that starts at the same moment has announced no features yet.
-    requireOnAllNodes: (features) =>
-      requireOnAllNodes(
-        coordinator,
-        features.filter((feature) => !isOnAllNodes(coordinator, feature)),
-      ),
   });
   const fingerprint = await fingerprintOf(parts.config, files);
   if (problems.length === 0) return fingerprint;

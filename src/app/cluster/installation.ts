@@ -1,13 +1,8 @@
 // Keeps two installations that share NATS servers and a NATS_NAME from becoming one cluster. See docs/adr/0105.
-import { endpointsOf } from '../../cluster/layout.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { isStreamMissing } from '../../journal/jetstream/index.ts';
-import { enabledConnectors } from '../serving/connectors.ts';
 import type { Config } from '../settings.ts';
 import type { Records } from './inventory/records.ts';
-
-/** How the name of a Kubernetes Service ends, as the Helm chart writes it. */
-const SERVICE_SUFFIX = '.svc';
 
 /** Rejects with `precondition` if the cluster belongs to another installation. It only reads. */
 export async function refuseOtherInstallation(records: Records, config: Config): Promise<void> {
@@ -17,7 +12,7 @@ export async function refuseOtherInstallation(records: Records, config: Config):
     if (isStreamMissing(BrokerError.from(error).cause)) return undefined;
     throw error;
   });
-  requireOwn(recorded ?? (await unrecordedOwner(records, config)), config);
+  requireOwn(recorded, config);
 }
 
 /** Makes the cluster this installation's, if it has none. Rejects if another has been quicker. The bucket must exist. */
@@ -28,19 +23,6 @@ export async function recordInstallation(records: Records, config: Config): Prom
     requireOwn(recorded, config);
     return recorded === undefined ? installation : undefined;
   });
-}
-
-/** Nodes of 0.7.0 record no installation, but its chart makes them advertise the name of their Service. */
-async function unrecordedOwner(records: Records, config: Config): Promise<string | undefined> {
-  const services = (await records.members())
-    .flatMap((member) => Object.values(endpointsOf(member)))
-    .map(({ host }) => host)
-    .filter((host) => host.endsWith(SERVICE_SUFFIX));
-  const ownHosts = enabledConnectors(config)
-    .flatMap((connector) => connector.listeners(config))
-    .map(({ advertised }) => advertised?.host);
-  const isOwn = (host: string): boolean => host === config.nats.installation || ownHosts.includes(host);
-  return services.some(isOwn) ? undefined : services[0];
 }
 
 function requireOwn(owner: string | undefined, { nats }: Config): void {

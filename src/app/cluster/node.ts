@@ -6,7 +6,7 @@ import { CONTROLLER_PREFIXES } from '../serving/connectors.ts';
 import { indexLimits } from '../core-limits.ts';
 import type { InstanceParts } from '../instance.ts';
 import { clusterLimits } from './cluster-limits.ts';
-import { rememberFormat } from './finalize.ts';
+import { rememberFormat } from './remember-format.ts';
 import type { Membership } from './membership.ts';
 import { plansForGrowth } from './new-cluster.ts';
 import { MessageClock } from '../../cluster/clocks/message-clock.ts';

@@ -11,7 +11,9 @@ import type { ClusterNode } from '../../cluster/node.ts';
 import { ControllerElection } from '../../cluster/partitions/controller-election.ts';
 import type { Opened } from '../../cluster/partitions/replica.ts';
 import type { Address, Connector } from '../../connectors/kit/connector.ts';
+import { featureChanges, recordFeatures } from '../../cluster/catalog/record-features.ts';
 import { openBroker } from '../../core/broker.ts';
+import type { OwnBroker } from '../../core/own-broker.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { MessageEvents } from '../../core/ports/observer.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';
@@ -341,9 +343,19 @@ export class ClusterRoot implements Instance, RunningBroker {
     }
     await this.#until(() => node.access.isCurrent);
     await this.#checkAsLeader(definitionsInCatalog(node.access.catalog));
+    // Every node asks for this, because a controller's leader of the previous release does not do it by itself.
+    await this.#recordFeatures(node.broker);
     await this.#membership.prepareForwarding();
     await registerControllerTranslators(node.broker, this.config);
     await this.#serving.startConnectors((name) => !runsOnController(name));
+  }
+
+  #recordFeatures(broker: Pick<OwnBroker, 'change' | 'registry'>): Promise<void> {
+    return recordFeatures(
+      { leaseMs: this.config.nats.leaseMs, clusterClock: this.#clock },
+      broker,
+      featureChanges,
+    );
   }
 
   /** Rejects if this node could not do what the controller's leader does. It reports ready only afterwards. */
@@ -368,6 +380,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     if (node === undefined) {
       // Nodes with more partitions may have joined while this one waited.
       requirePartitions(this.config, partitionCountIn(controller.broker.registry));
+      await this.#recordFeatures(controller.broker);
       serving.serve(controller.broker);
     }
     const { broker } = node ?? controller;

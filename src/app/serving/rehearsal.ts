@@ -3,7 +3,7 @@ import { SystemClock, type Clock } from '../../base/clock.ts';
 import { SystemIds } from '../../base/ids.ts';
 import { silentLog, type Log } from '../../base/log.ts';
 import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.ts';
-import { openBroker, type BrokerOptions, type OpenBroker } from '../../core/broker.ts';
+import { openBroker, type OpenBroker } from '../../core/broker.ts';
 import { describeError } from '../../core/errors.ts';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';
@@ -19,8 +19,7 @@ const WITHOUT_WORKERS: Placement = { ...LOCAL_PLACEMENT, owns: () => false };
 
 const SUMMARIZED_MAX = 10;
 
-export interface RehearsalParts
-  extends Pick<InstanceParts, 'config' | 'clock' | 'limits'>, Pick<BrokerOptions, 'requireOnAllNodes'> {
+export interface RehearsalParts extends Pick<InstanceParts, 'config' | 'clock' | 'limits'> {
   /** What the scratch broker begins with. */
   readonly definitions: Definitions;
   /** See `Connector.rehearse`. */
@@ -64,7 +63,7 @@ export function summarize(problems: readonly string[]): string {
 
 /** Does what a leader does at its start, on a copy of the definitions. It opens no port, contacts no other host and writes no file. */
 export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDeclarations): Promise<void> {
-  const { definitions, requireOnAllNodes, limits, startLog } = parts;
+  const { definitions, limits, startLog } = parts;
   const config = { ...parts.config, testApi: { ...parts.config.testApi, enable: false } };
   const timers = new SystemClock();
   // A caller's clock may stand still, and a declaration may wait for a time-out.
@@ -88,7 +87,6 @@ export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDe
       ...shared,
       journal: createMemoryJournal(),
       definitions,
-      ...(requireOnAllNodes && { requireOnAllNodes }),
       events: serving.events,
       memory: serving.memory,
       limits: { ...coreLimits(config), ...limits },

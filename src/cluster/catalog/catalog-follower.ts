@@ -3,8 +3,8 @@ import type { Log } from '../../base/log.ts';
 import { runInTurns } from '../../base/slices.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
-import { isFinalized } from '../../core/ports/store-features.ts';
 import type { Bus, BusStream, Coordinator, Member } from '../contract.ts';
+import { isUnsupported, upgradeAdvice } from '../features.ts';
 import { leadershipNameOf } from '../partitions/leadership-name.ts';
 import type { Catalog, Replacement } from './catalog.ts';
 import { flatten } from './differences.ts';
@@ -128,11 +128,10 @@ export class CatalogFollower {
       this.#askLater();
       const replace = await this.#readFirstBatch(stream);
       if (this.#connection !== connection || replace?.() !== true) return false;
-      // Report a catalog in the old format. That happens if a node of an earlier release started after this node, and won
-      // the election on data that still needs the migration.
-      if (!isFinalized(catalog.registry))
+      const unsupported = this.#unsupported(controller);
+      if (unsupported !== undefined)
         log.error(
-          'This node cannot serve until the earlier upgrade is finalized. Run `polymq cluster finalize` on a node of 0.7.0, or stop the nodes of earlier releases',
+          `This node cannot serve under the controller's present leader. ${upgradeAdvice(unsupported)}`,
         );
       this.#applied(connection);
       for (let chunk = await stream.read(); chunk !== undefined; chunk = await stream.read()) {
@@ -207,8 +206,13 @@ export class CatalogFollower {
     });
   }
 
+  /** The leader's heartbeat, if it is older than the previous release. Such a node can start after this one, and win an election. */
+  #unsupported({ id }: Member): Member | undefined {
+    return this.#parts.coordinator.members().find((one) => one.id === id && isUnsupported(one));
+  }
+
   #requestLease(connection: Connection): void {
-    if (!isFinalized(this.#parts.catalog.registry)) return;
+    if (this.#unsupported(connection.controller) !== undefined) return;
     const lease = this.termScoped.request();
     if (lease === undefined) return;
     connection.hasRequestedLease = true;

@@ -2,6 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { within } from '../../base/within.ts';
+import { PREVIOUS_RELEASE } from '../../core/ports/releases.ts';
 import { featuresInUse } from '../../core/ports/store-features.ts';
 import type { Bus, BusStream, AcquiredLeadership, Coordinator, Member } from '../contract.ts';
 import { announces, isUnsupported, upgradeAdvice } from '../features.ts';
@@ -57,7 +58,7 @@ export class CatalogFollowers {
     this.holders.close();
   }
 
-  /** A node that lacks a feature of the store, or is older than 0.7.0, gets no catalog, so it serves no clients and takes no partitions. */
+  /** A node that lacks a feature of the store, or is older than the previous release, gets no catalog, so it serves no clients and takes no partitions. */
   #admits({ id }: Member): boolean {
     const { catalog, coordinator, log } = this.#parts;
     const member = coordinator.members().find((one) => one.id === id) ?? { id };
@@ -67,7 +68,7 @@ export class CatalogFollowers {
     if (member.about !== undefined && !this.#refused.has(id)) {
       if (this.#refused.size >= REFUSED_LOGGED_MAX) this.#refused.clear();
       this.#refused.add(id);
-      const need = missing.length > 0 ? `uses ${missing.join(', ')}` : 'needs at least 0.7.0';
+      const need = missing.length > 0 ? `uses ${missing.join(', ')}` : `needs at least ${PREVIOUS_RELEASE}`;
       log.warn(`Refused a node because the cluster ${need}. ${upgradeAdvice(member)}`);
     }
     return false;

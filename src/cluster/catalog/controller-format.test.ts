@@ -6,7 +6,7 @@ import { silentLog } from '../../base/log.ts';
 import { openBroker } from '../../core/broker.ts';
 import { channelName } from '../../core/channel-name.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
-import { featuresInUse, INDEPENDENT_PARTITIONS, NUMBERED_CALLS } from '../../core/ports/store-features.ts';
+import { featuresInUse, STORE_FEATURES } from '../../core/ports/store-features.ts';
 
 const channel = channelName('dead-letters');
 
@@ -29,5 +29,5 @@ it('a node that migrates serves nothing, but knows the queues for the dead lette
   });
   const { broker } = await cluster.join();
   expect(meanwhile).toEqual({ isCurrent: false, knowsQueue: true });
-  expect(featuresInUse(broker.registry)).toEqual([INDEPENDENT_PARTITIONS, NUMBERED_CALLS]);
+  expect(new Set(featuresInUse(broker.registry))).toEqual(new Set(STORE_FEATURES.keys()));
 });

@@ -1,27 +1,19 @@
-// Gives the controller partition its store features before any node sees its catalog. See docs/adr/0087.
-import type { Clock } from '../../base/clock.ts';
+// Gives the controller partition the features of several partitions before any node sees its catalog. See docs/adr/0049.
 import type { Log } from '../../base/log.ts';
 import type { OpenBroker } from '../../core/broker.ts';
-import { BrokerError } from '../../core/errors.ts';
 import {
   featuresInUse,
   INDEPENDENT_PARTITIONS,
   NUMBERED_CALLS,
+  STORE_FEATURE_KIND,
   useStoreFeature,
 } from '../../core/ports/store-features.ts';
 import type { Change } from '../../core/registry/types.ts';
-import { pause } from '../held-calls.ts';
 import { KEY_SPACE, keySpaceOf } from '../keyed/keys.ts';
 import type { CatalogAccess } from './catalog-access.ts';
+import { featureChanges, recordFeatures, type RecordingParts } from './record-features.ts';
 import { CHANNEL_KINDS } from './records.ts';
 import { SPREADS_BY_DEFAULT } from '../../core/ports/placement.ts';
-
-/**
- * The leader tries to write the features this many times, at four attempts for each node lease. An older node that was
- * killed blocks the write until its node lease has ended.
- */
-const ATTEMPTS_MAX = 16;
-const ATTEMPTS_PER_LEASE = 4;
 
 /** What a cluster records of its format outside the controller partition, which may be lost. */
 export interface RecordedFormat {
@@ -33,13 +25,11 @@ export interface RecordedFormat {
   isNew(): Promise<boolean>;
 }
 
-interface FormatParts {
+interface FormatParts extends RecordingParts {
   readonly format: RecordedFormat;
   readonly partitions: number;
   /** Whether a new cluster gets `SPREADS_BY_DEFAULT`. */
   readonly plansForGrowth: boolean;
-  readonly leaseMs: number;
-  readonly clusterClock: Clock;
   readonly log: Log;
 }
 
@@ -55,11 +45,12 @@ export async function completeFormat(
     // queues of messages that expire.
     if (keySpaceOf(access.catalog.registry) === 1) access.matchJournal(broker);
     const isNew = isEmpty(broker) && (await parts.format.isNew());
-    await writeFeatures(parts, broker, isNew);
+    await recordFeatures(parts, broker, (registry) => [
+      ...dueChanges(parts, broker, isNew),
+      ...featureChanges(registry),
+    ]);
     if (!isNew && parts.format.numbersCalls !== true)
-      parts.log.warn(
-        'Migrated the cluster to store format 14. Polymq 0.6.0 and earlier can no longer open it',
-      );
+      parts.log.warn("Migrated the cluster's data for several independent partitions. This cannot be undone");
     await access.prepareToLead(broker);
   } catch (error) {
     await broker.close().catch(() => undefined);
@@ -83,19 +74,8 @@ function dueChanges(
   return changes;
 }
 
-async function writeFeatures(parts: FormatParts, broker: OpenBroker, isNew: boolean): Promise<void> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      await broker.change(dueChanges(parts, broker, isNew));
-      return;
-    } catch (error) {
-      if (BrokerError.from(error).kind !== 'precondition' || attempt >= ATTEMPTS_MAX) throw error;
-    }
-    await pause(parts.clusterClock, parts.leaseMs / ATTEMPTS_PER_LEASE);
-  }
-}
-
 function isEmpty(state: OpenBroker): boolean {
-  const contents = [state.records(), ...CHANNEL_KINDS.map((kind) => state.channelNames(kind))];
+  const records = Iterator.from(state.records()).filter(({ kind }) => kind !== STORE_FEATURE_KIND);
+  const contents = [records, ...CHANNEL_KINDS.map((kind) => state.channelNames(kind))];
   return contents.every(([first]: Iterable<unknown>) => first === undefined);
 }

@@ -13,9 +13,7 @@ import { ManualClock } from '../../base/clock.ts';
 import { channelName, type ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { OwnBroker } from '../../core/own-broker.ts';
-import { COMMITS, useStoreFeature } from '../../core/ports/store-features.ts';
 import type { LeaseToken } from '../../core/queue-types.ts';
-import { withFeatures } from '../features.ts';
 
 const PATIENTLY = { timeout: 15_000, interval: 5 };
 const ACK = { kind: 'ack' } as const;
@@ -40,7 +38,6 @@ async function start() {
   const gateway = await cluster.join('gateway');
   const other = await cluster.join('gateway');
   const { broker } = gateway;
-  await broker.change([useStoreFeature(COMMITS)]);
   await createWindow(broker);
   for (const one of cluster.nodes)
     one.broker.registerTranslator(
@@ -382,19 +379,5 @@ describe('a lease that is due', () => {
     await pass(LEASE_MS);
     other.crash();
     await expect.poll(() => readyAt(leader), PATIENTLY).toBe(1);
-  });
-
-  it('does not ask a node of 0.7.0', async () => {
-    const { successor, gateway, leader, other, pass } = await start();
-    for (const old of [successor, other])
-      old.announce = (about) => ({
-        ...about,
-        features: String(withFeatures(about)['features']).replace(' arrived-calls', ''),
-      });
-    await hold(gateway, channel, 'message');
-    const asked = vi.spyOn(other.node.broker.arrived, 'answeredIn');
-    await pass(LEASE_MS);
-    await expect.poll(() => readyAt(leader), PATIENTLY).toBe(1);
-    expect(asked).not.toHaveBeenCalled();
   });
 });

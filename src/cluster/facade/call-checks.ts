@@ -3,7 +3,7 @@ import type { Log } from '../../base/log.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Leadership } from '../../core/ports/leadership.ts';
 import type { Coordinator } from '../contract.ts';
-import { announces, type NodeFeature } from '../features.ts';
+import type { NodeFeature } from '../features.ts';
 import { pause, type Patience } from '../held-calls.ts';
 import type { Links } from '../remote/links.ts';
 import type { ArrivedCalls } from './arrived-calls.ts';
@@ -45,8 +45,7 @@ export class CallChecks {
       id === coordinator.self.id || coordinator.members().some((one) => one.id === id);
     // Wait until this node's lease is certain, because until then the list of members may be out of date.
     while (!leadership.held && !signal.aborted) await pause(clock, POLL_MS);
-    const others = coordinator.members().filter((one) => announces(one, SERVICE));
-    const awaited = new Set([coordinator.self.id, ...others.map(({ id }) => id)]);
+    const awaited = new Set([coordinator.self.id, ...coordinator.members().map(({ id }) => id)]);
     let woken = Promise.withResolvers<undefined>();
     for (const id of awaited)
       void this.#ask(id, partition, () => awaited.has(id)).then(() => {

@@ -1,6 +1,5 @@
 import type { Commit, CommitResult } from '../../core/commit-types.ts';
 import { BrokerError } from '../../core/errors.ts';
-import { requireFeatureInUse, COMMITS } from '../../core/ports/store-features.ts';
 import type { LeaseToken } from '../../core/queue-types.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { ownChannelsOf } from '../partitions/routed-locks.ts';
@@ -13,7 +12,6 @@ export async function commitInPartition(
   catalog: Catalog,
   commit: Commit,
 ): Promise<CommitResult> {
-  requireFeatureInUse(catalog.registry, COMMITS);
   const own = ownChannelsOf(commit);
   const first = own[0] ?? commit.sends?.[0];
   if (first === undefined) return { sent: [] };

@@ -10,7 +10,7 @@ export interface OutboxSearch {
 /** Finishes a partition's writes, and says whether its outboxes have a message for one of the channels. */
 export const OUTBOX_SEARCH = declareService<Call<OutboxSearch, boolean>>({
   name: 'outbox.search',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: json(),
   answer: FLAG,

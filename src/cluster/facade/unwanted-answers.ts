@@ -43,7 +43,7 @@ export class UnwantedAnswers {
   async call<T>(leader: Member, signal: AbortSignal, call: (number: number) => Promise<T>): Promise<T> {
     const number = ++this.#lastNumber;
     const answer = await call(number);
-    // Ignore a failure. A leader of 0.7.0 lacks the service, and counts those deliveries.
+    // Ignore a failure. The leader then counts those deliveries.
     if (signal.aborted) this.#links.call(leader, SERVICE, Buffer.from(String(number))).catch(() => undefined);
     return answer;
   }

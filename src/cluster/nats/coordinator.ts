@@ -11,7 +11,6 @@ import type {
   Member,
   MemberAbout,
 } from '../contract.ts';
-import { announces } from '../features.ts';
 import type { NodeProblems } from '../problems.ts';
 import { heartbeatOf, LEADERSHIPS, memberKey, MEMBERS, type LeaseBucket } from './bucket.ts';
 import { BucketDamage } from './bucket-damage.ts';
@@ -24,7 +23,7 @@ import { OwnLease, type CoordinatorTimes, type Server } from './own-lease.ts';
 import { explainDenial } from './permissions.ts';
 import { Rejoining } from './rejoining.ts';
 import { knownServers } from './server-pool.ts';
-import { OwnWitness, WITNESS_FEATURE, type WitnessStreams } from './witness.ts';
+import { OwnWitness, type WitnessStreams } from './witness.ts';
 import { NatsWitnessStreams, type WitnessCandidate } from './witness-streams.ts';
 
 const DEFAULT_TIMES: CoordinatorTimes = { leaseMs: 2_000, beatMs: 400 };
@@ -140,10 +139,9 @@ class NatsCoordinator implements Coordinator {
     this.self = { id: options.id };
     const shared = { ...options, ...access, self: options.id, times: this.#times };
     const { witnesses } = access;
-    const isKnownToAll = (): boolean => this.members().every((one) => announces(one, WITNESS_FEATURE));
     this.#lease = new OwnLease({
       ...shared,
-      witness: witnesses && new OwnWitness({ ...shared, witnesses, isKnownToAll }),
+      witness: witnesses && new OwnWitness({ ...shared, witnesses }),
       about: () => options.about?.(),
       termEnded: (reason) => this.#leaderships.loseAll(reason),
       renewed: () => this.#members.noteContact(),

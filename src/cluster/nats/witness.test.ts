@@ -101,7 +101,6 @@ it('replaces a witness after a late heartbeat, because one whose answer was lost
   const witness = new OwnWitness({
     self: 'one',
     witnesses: { choose: async () => 'stream', write: async () => 1 },
-    isKnownToAll: () => true,
     times,
     monotonicMs: () => 0,
   });

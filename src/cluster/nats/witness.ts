@@ -1,10 +1,8 @@
 // A witness lets a node keep its lease while the bucket has no leader. It is a subject in a stream that another NATS server leads, and
 // the node's heartbeat names it. The node extends its lease there by compare-and-set, and other nodes write there before they end its
 // term. See docs/adr/0091.
-import type { NodeFeature } from '../features.ts';
 import { isConflict } from './bucket.ts';
 
-export const WITNESS_FEATURE: NodeFeature = 'lease.witness';
 /** A lease ends this many lease lengths after its last renewal in the bucket, however often it was extended. */
 export const EXTENDED_LEASES_MAX = 6;
 /** The choice of a witness is checked after half a lease length, and less often while it stays the same. */
@@ -26,8 +24,6 @@ interface SharedParts {
 interface OwnWitnessParts extends SharedParts {
   readonly self: string;
   readonly witnesses: WitnessStreams;
-  /** Whether all nodes know about witnesses. A node of an older release would end a term without writing to its witness. */
-  readonly isKnownToAll: () => boolean;
 }
 
 interface Witness {
@@ -84,7 +80,7 @@ export class OwnWitness {
   /** Resolves with true if no other node had begun to end this node's term when it was called. Never rejects. */
   async extend(): Promise<boolean> {
     const witness = this.#witness;
-    if (witness?.isAnnounced !== true || this.#isExtending || !this.#parts.isKnownToAll()) return false;
+    if (witness?.isAnnounced !== true || this.#isExtending) return false;
     this.#isExtending = true;
     witness.isUsed = true;
     try {

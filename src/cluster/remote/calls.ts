@@ -15,14 +15,7 @@ import { leaseMsOf, plainLock } from './request-codec.ts';
 import type { AcquireRequest, GroupListRequest, GroupLock } from '../../core/lock-types.ts';
 import type { Claim } from '../partitions/partition.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
-import {
-  windowRequestWithCauses,
-  windowRequestWithFlags,
-  withCause,
-  withFlags,
-  type FlaggedWindowRequest,
-} from '../../core/released-lease-ends.ts';
-import type { WindowSettleRequest } from '../../core/window-types.ts';
+import type { WindowRelease, WindowSettleRequest } from '../../core/window-types.ts';
 import { PURGE_SCOPE } from './fields/browse-requests.ts';
 import { LOG_READ_REQUEST } from './fields/log-requests.ts';
 import { PARKED_REQUEST } from './fields/queue-requests.ts';
@@ -110,12 +103,14 @@ export const CALLS = {
   batches: row({
     kind: Ask.batches,
     toPlain(call: BatchCall): BatchCall {
-      if (call[0] === 'settle') return [call[0], windowRequestWithFlags(call[1] as WindowSettleRequest)];
       return call[0] === 'read' ? [call[0], Object.assign({}, call[1], { allocate: undefined })] : call;
     },
     run({ partition: { batches } }, call, signalOf): Promise<unknown> {
-      if (call[0] === 'settle')
-        return batches.settle(windowRequestWithCauses(call[1] as FlaggedWindowRequest));
+      if (call[0] === 'settle') {
+        // The previous release sends the release of a holder's leases in a field of its own.
+        const { release, ...request } = call[1] as WindowSettleRequest & { release?: WindowRelease };
+        return batches.settle({ ...request, settlements: release ?? request.settlements });
+      }
       return call[0] === 'wait'
         ? batches.wait({ ...call[1], signal: signalOf() })
         : callBatches(batches, ...call);
@@ -132,11 +127,8 @@ export const CALLS = {
   }),
   reclaim: row({
     kind: Ask.reclaim,
-    toPlain: (claim: Claim) => ({
-      ...claim,
-      settled: claim.settled.map((one) => ({ ...one, settlement: withFlags(one.settlement) })),
-    }),
-    run: (leader, claim) => leader.reclaim({ ...claim, settled: claim.settled.map(withCause) }),
+    toPlain: (claim: Claim) => claim,
+    run: (leader, claim) => leader.reclaim(claim),
   }),
   receiveParked: row({
     kind: Ask.receiveParked,

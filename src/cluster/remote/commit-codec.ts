@@ -6,26 +6,19 @@ import { readMessages, writeMessages } from './outgoing-codec.ts';
 import { readProvenance, writeProvenance } from './provenance-codec.ts';
 import { plainLock } from './request-codec.ts';
 import { readValue, writeValue, type NamesIn, type NamesOut } from './values.ts';
-import { commitWithCauses, flagsOf } from '../../core/released-lease-ends.ts';
 
 /** A commit without its messages, which follow it: first the replacements, and then the sends. */
 interface PlainCommit extends Pick<Commit, 'cancellations' | 'states'> {
   readonly settlements: readonly PlainSettlement[];
 }
 
-/** `uncounted` is the flag that 0.7.0 reads in place of a cause. */
-type PlainSettlement = CommittedSettlement & {
-  readonly uncounted: boolean | undefined;
-  readonly isReplaced: boolean;
-};
+type PlainSettlement = CommittedSettlement & { readonly isReplaced: boolean };
 
 function plainSettlement(settlement: CommittedSettlement): PlainSettlement {
   const { replacement, ...fields } = sentFields(COMMITTED_SETTLEMENT, settlement);
   return {
     ...fields,
     token: sentFields(LEASE_TOKEN, settlement.token),
-    uncounted: undefined,
-    ...(settlement.outcome === 'nack' && flagsOf(settlement)),
     isReplaced: replacement !== undefined,
   };
 }
@@ -55,5 +48,5 @@ export function readCommit(r: ByteReader, names: NamesIn): Commit {
     ...settlement,
     replacement: isReplaced ? replacements.next().value : undefined,
   }));
-  return commitWithCauses({ ...plain, settlements, sends });
+  return { ...plain, settlements, sends };
 }

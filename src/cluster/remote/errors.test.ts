@@ -26,7 +26,7 @@ function frame(write: (w: ByteWriter) => void): ByteReader {
   return new ByteReader(w.buffer, 0, w.length);
 }
 
-/** What 0.7.0 reads of an error before its code. */
+/** What the previous release writes of an error before its code. */
 function writeAsOlderNode(w: ByteWriter, error: BrokerError): void {
   w.text(error.kind);
   w.text(error instanceof TooLarge ? `${error.message} ` : error.message);

@@ -3,7 +3,6 @@ import { MemoryCluster } from '../../../test/support/cluster/memory-cluster.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { GroupLock } from '../../core/lock-types.ts';
-import { COMMITS, useStoreFeature } from '../../core/ports/store-features.ts';
 import { SessionWriter } from './protocol.ts';
 
 const channel = 'q' as ChannelName;
@@ -24,7 +23,6 @@ async function lockedThroughGateway() {
     await cluster.join('gateway'),
   ];
   await gateway.broker.change([
-    useStoreFeature(COMMITS),
     { do: 'create-queue', channel, settings: { subChannelMarks: ['.g.'] } },
     { do: 'create-queue', channel: OTHER, at: 'home' },
   ]);

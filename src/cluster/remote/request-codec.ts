@@ -16,7 +16,6 @@ import type { NamesIn, NamesOut } from './values.ts';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
 import type { ConsumerConnection } from '../../core/ports/observer.ts';
 import type { CallNumber } from '../../core/call-types.ts';
-import { withCause, withFlags, type FlaggedSettleRequest } from '../../core/released-lease-ends.ts';
 import { GROUP_LOCK } from './fields/queue-requests.ts';
 import { sentFields } from './fields/table.ts';
 
@@ -162,18 +161,18 @@ const NO_ACK = 4;
 export function writeSettle(w: ByteWriter, names: NamesOut, request: SettleRequest): void {
   const isAck = request.settlement.kind === 'ack';
   w.u8((request.durable === true ? DURABLE : 0) | (request.late === true ? LATE : 0) | (isAck ? 0 : NO_ACK));
-  if (!isAck) writeValue(w, withFlags(request.settlement));
+  if (!isAck) writeValue(w, request.settlement);
   writeTokens(w, names, request.tokens);
   if (request.report !== undefined) writeValue(w, request.report);
 }
 
 export function readSettle(r: ByteReader, names: NamesIn): SettleRequest {
   const flags = r.u8();
-  return withCause({
-    settlement: (flags & NO_ACK) === 0 ? ACK : (readValue(r) as FlaggedSettleRequest['settlement']),
+  return {
+    settlement: (flags & NO_ACK) === 0 ? ACK : (readValue(r) as Settlement),
     tokens: readTokens(r, names),
     durable: (flags & DURABLE) !== 0,
     late: (flags & LATE) !== 0,
     report: r.done ? undefined : (readValue(r) as SettleReport),
-  });
+  };
 }

@@ -27,7 +27,7 @@ export interface RemoteConsumeRequest extends Receiver {
   readonly selectorSource?: string | undefined;
   readonly isAckedOnArrival?: boolean | undefined;
   readonly place?: ConsumerPlace | undefined;
-  /** `ConsumeRequest.early`, under the name that 0.7.0 reads. */
+  /** `ConsumeRequest.early`, under the name that it has between nodes. */
   readonly keepsEntries?: boolean | undefined;
 }
 

@@ -108,7 +108,7 @@ export function writeErrorText(w: ByteWriter, error: BrokerError): void {
 }
 
 interface SentCode extends BrokerErrorOptions {
-  /** In place of the code `outcome-unknown`. Always sent, because 0.7.0 otherwise takes an outage without a code for a failover. */
+  /** In place of the code `outcome-unknown`. */
   readonly isInDoubt: boolean;
 }
 

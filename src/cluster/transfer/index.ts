@@ -77,7 +77,7 @@ export async function importCluster(
   return importStates(stores, items, (whole, allInFirst) => {
     putEntry(whole, { ...FIRST_CHANNEL_ID, version: 1, value: whole.queues.channels.ids.next });
     if (stores.length === 1) return [whole];
-    // The cluster is new, so it starts finalized. Its nodes then move the keyed records to their partitions.
+    // The cluster is new, so it needs no migration. Its nodes then move the keyed records to their partitions.
     for (const { kind, key, value } of CLUSTER_FEATURES.map(useStoreFeature))
       putEntry(whole, { kind, key, value, version: 1 });
     putEntry(whole, { ...KEY_SPACE, value: stores.length, version: 1 });

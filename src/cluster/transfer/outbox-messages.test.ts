@@ -80,6 +80,16 @@ describe('outbox messages that are pending when a cluster is exported', () => {
       expect(await exported(store)).toEqual({ source: 'd', target: 'abc', subscription: '' });
   });
 
+  it('are delivered without a checkpoint, which would raise the format of an old store', async () => {
+    const store = await cluster();
+    await fillOutbox(store, 3, { kind: 'reject' });
+    const checkpoints = () =>
+      Promise.all(store.journals.map(async (_, i) => (await (await store.open(i)).checkpoint())?.position));
+    const before = await checkpoints();
+    expect(await exported(store)).toMatchObject({ target: 'abc' });
+    expect(await checkpoints()).toEqual(before);
+  });
+
   it('are not duplicated if they were delivered and the answer was lost', async () => {
     const store = await cluster();
     const batches: Uint8Array[] = [];

@@ -77,8 +77,11 @@ export async function deliverOutboxMessages(
         log,
         peerPartitions,
         limits: { memoryBytesMax: Infinity },
+        lastCheckpoint: () => false,
       });
       outboxPort.brokers.push(broker);
+      // Write no checkpoint and no index page, either of which would raise the format of an old store.
+      await broker.rest();
       if (partition !== CONTROLLER) await reconcile({ partition, broker, access: { catalog }, clock, log });
     }
     prepare(outboxPort.brokers as [OpenBroker, ...OpenBroker[]]);

@@ -5,7 +5,6 @@ import type { ChannelName } from '../../core/channel-name.ts';
 import { groupedQueuesOf } from '../../core/recovery/state-copy.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import type { RoutingTarget } from '../../core/ports/placement.ts';
-import { COMMITS, useStoreFeature } from '../../core/ports/store-features.ts';
 import { DEFAULT_QUEUE_SETTINGS, type Delivery } from '../../core/queue-types.ts';
 import { createMemoryJournal } from '../../journal/memory/index.ts';
 import { FIRST_CHANNEL_ID, RECORD_KINDS, type ChannelKind, type ChannelRecord } from '../catalog/records.ts';
@@ -79,7 +78,6 @@ async function machine(): Promise<StoppedJournals> {
       tokens: [held!],
       settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 9000 },
     });
-    await broker.change([useStoreFeature(COMMITS)]);
     const lock = (await broker.groupLocks.acquire({ channel: on('fifo'), lockMs: HOUR_MS, waitMs: 0 }))!;
     const [parked] = await broker.receive({ channel: on('fifo'), lock, max: 1, waitMs: 0, dispatchMode });
     await broker.commit({
@@ -290,11 +288,7 @@ describe('the export of a cluster whose partitions are behind the catalog', () =
       ]);
       expect(broker.logs('')).toEqual(['new', 'plain']);
       expect(broker.logStats(on('new'))?.settings.retentionCount).toBe(5);
-      expect([...broker.records()].map(({ kind }) => kind)).toEqual([
-        'test.things',
-        'store-feature',
-        FIRST_CHANNEL_ID.kind,
-      ]);
+      expect([...broker.records()].map(({ kind }) => kind)).toEqual(['test.things', FIRST_CHANNEL_ID.kind]);
       expect(broker.stats().messages).toBe(7);
       return Promise.resolve();
     });

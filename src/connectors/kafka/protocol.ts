@@ -101,7 +101,7 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
     topics: new Topics(config, context),
     groups: groupCalls,
     groupSettings: new GroupSettings(config, context.ownBroker),
-    shares: new Shares(context, groupCalls),
+    shares: new Shares(context),
     transactions: partitioned?.transactions ?? whileLeading(context, transactionOperations(transactions)),
     partitioned,
     traces,

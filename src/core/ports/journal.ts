@@ -151,10 +151,7 @@ export interface Journal {
   flush(): Promise<void>;
   /** Durably records that only versions which read this format may open the store. Without it, the checkpoints' format says so. */
   raiseFormat?(format: number): Promise<void>;
-  /**
-   * Tells the journal that the store uses `INDEX_PAGES`. The journal may then keep its own index in a smaller form, which
-   * earlier releases cannot read.
-   */
+  /** Tells the journal that a log has index pages. The journal may then keep its own index in a form that is smaller and slower to search. */
   holdsLongLogs?(): void;
   /** Stores a checkpoint atomically, and may delete older ones. Resolves when it is durable. */
   writeCheckpoint(position: Position, parts: readonly Uint8Array[]): Promise<void>;

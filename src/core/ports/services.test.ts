@@ -19,7 +19,7 @@ const TEXT_OR_REFUSAL: AnswerCodec<string | undefined> = {
 };
 const DECLARATION = {
   name: 'greet',
-  since: '0.8.0',
+  since: '0.9.0',
   request: json<string>(),
   answer: TEXT_OR_REFUSAL,
 } as const;

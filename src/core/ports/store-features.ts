@@ -1,79 +1,41 @@
+// A store lists the features whose records it may hold, so that a release which lacks one refuses the store. See docs/adr/0049.
 import { BrokerError } from '../errors.ts';
 
-/** The feature that `BatchLogs` needs. */
-export const BATCH_LOGS = 'batch-logs';
+/** The format in which this version writes every store. It allows the records of all features up to this number. */
+export const STORE_FORMAT = 18;
 
-/** The feature that `Broker.commit`, parked messages and `GroupLocks` need. */
-export const COMMITS = 'commits';
+/** Windows over batch logs, which users know as Kafka's share groups. */
+export const LOG_WINDOWS = 'share-groups';
 
-/** The feature for origins that hold a message's sections beside its properties. An earlier release would deliver it with neither. */
-export const MESSAGE_SECTIONS = 'message-sections';
-
-/** The feature for stored users. An earlier release would ignore them, and might leave every port open. */
-export const USERS = 'users';
-
-/** The feature for stored access rules, quotas and SCRAM credentials. An earlier release would ignore them, and so allow what a rule denies. */
-export const STORED_ACCESS = 'stored-access';
-
-/** The feature for the options of a route that an earlier release would ignore, and so move the wrong messages. */
-export const ROUTE_OPTIONS = 'route-options';
-
-/** The feature for a route that decodes. An earlier release would deliver the encoded messages. */
-export const ROUTE_DECODING = 'route-decoding';
-
-/** The feature for a route with `standardJson`. An earlier release would deliver another JSON form. */
-export const ROUTE_STANDARD_JSON = 'route-standard-json';
-
-/** The feature for a subscription in its user's own group. An earlier release would find the group's queue unused, and delete it. */
-export const OWN_GROUPS = 'own-groups';
-
-/**
- * The feature for a cluster whose partitions work without the controller. An earlier release would look for their state in the catalog,
- * and would confirm changes without waiting for every node that serves.
- */
+/** A cluster's partitions work without the controller, and hold state that is not in the catalog. */
 export const INDEPENDENT_PARTITIONS = 'independent-partitions';
 
-/** The feature for a cluster that stores the outcomes of its nodes' calls, so that a repeated call takes effect once. */
+/** A cluster stores the outcomes of its nodes' calls, so that a repeated call takes effect once. */
 export const NUMBERED_CALLS = 'numbered-calls';
 
 /** The features of a cluster with several partitions. They mean nothing to another store, so an export leaves them out. */
 export const CLUSTER_FEATURES: readonly string[] = [INDEPENDENT_PARTITIONS, NUMBERED_CALLS];
 
-/** The feature for windows over batch logs. Users see this name, and know them as Kafka's share groups. */
-export const LOG_WINDOWS = 'share-groups';
-
-/** The feature for `QueueSettings.groupKey`. An earlier release would ignore the order, and could not read these groups in a checkpoint. */
-export const GROUP_KEYS = 'message-groups';
-
-/** The feature for a stored `x-modulus-hash` exchange. An earlier release could not route its messages. */
-export const MODULUS_HASH = 'modulus-hash-exchanges';
-
-/** The feature that keeps the old part of a log's index in the journal. */
-export const INDEX_PAGES = 'index-pages';
-
-/**
- * The features that need journal records which an earlier release cannot read, each with the store format that it requires. The first
- * gets format 4, because the releases read checkpoints up to format 3, and each later one gets the next number. See docs/adr/0049.
- */
+/** Each feature with the store format that it requires. Stores hold these names, and nodes announce them, so none may change. */
 export const STORE_FEATURES = new Map<string, number>([
-  [BATCH_LOGS, 4],
-  [COMMITS, 5],
-  [MESSAGE_SECTIONS, 6],
-  [USERS, 7],
-  [ROUTE_OPTIONS, 8],
-  [INDEX_PAGES, 9],
-  [ROUTE_DECODING, 10],
-  [ROUTE_STANDARD_JSON, 11],
-  [OWN_GROUPS, 12],
+  ['batch-logs', 4],
+  ['commits', 5],
+  ['message-sections', 6],
+  ['users', 7],
+  ['route-options', 8],
+  ['index-pages', 9],
+  ['route-decoding', 10],
+  ['route-standard-json', 11],
+  ['own-groups', 12],
   [INDEPENDENT_PARTITIONS, 13],
   [NUMBERED_CALLS, 14],
   [LOG_WINDOWS, 15],
-  [STORED_ACCESS, 16],
-  [GROUP_KEYS, 17],
-  [MODULUS_HASH, 18],
+  ['stored-access', 16],
+  ['message-groups', 17],
+  ['modulus-hash-exchanges', 18],
 ]);
 
-/** The registry kind that lists the features which a store has begun to use. The key is the feature, and the value is its format. */
+/** The registry kind that lists the features which a store has recorded. The key is the feature, and the value is its format. */
 export const STORE_FEATURE_KIND = 'store-feature';
 
 interface FeatureChange {
@@ -84,13 +46,11 @@ interface FeatureChange {
 }
 
 /**
- * The change that allows a feature to write its records, in every partition, once `Broker.change` has confirmed it. From then on,
- * releases without the feature refuse the store. In a cluster, the change fails with `precondition` until every node has the feature.
+ * The change that records a feature. `Broker.change` raises the store's format first, so releases without the feature refuse the store
+ * from then on. In a cluster, the change fails with `precondition` until every node has the feature.
  */
 export function useStoreFeature(feature: string): FeatureChange {
-  const format = STORE_FEATURES.get(feature);
-  if (format === undefined) throw new BrokerError('internal', `Feature ${feature} is not in STORE_FEATURES`);
-  return { do: 'put', kind: STORE_FEATURE_KIND, key: feature, value: format };
+  return { do: 'put', kind: STORE_FEATURE_KIND, key: feature, value: requireKnownFeature(feature) };
 }
 
 /** The part of a registry that says which features a store uses. */
@@ -102,18 +62,15 @@ export function featuresInUse(registry: UsedFeatures): readonly string[] {
   return registry.list(STORE_FEATURE_KIND).map(({ key }) => key);
 }
 
-/** Whether a cluster with several partitions has the format in which this version serves it. See docs/adr/0087. */
-export function isFinalized(registry: UsedFeatures): boolean {
-  return featuresInUse(registry).includes(NUMBERED_CALLS);
+/** The changes that record what every store must list before it serves, and this one does not list yet. */
+export function missingFeatures(registry: UsedFeatures): readonly FeatureChange[] {
+  const recorded = featuresInUse(registry);
+  return [...STORE_FEATURES.keys()]
+    .filter((feature) => !CLUSTER_FEATURES.includes(feature) && !recorded.includes(feature))
+    .map(useStoreFeature);
 }
 
-/** Throws `precondition` unless the store has begun to use the feature. */
-export function requireFeatureInUse(registry: UsedFeatures, feature: string): void {
-  if (featuresInUse(registry).includes(feature)) return;
-  throw new BrokerError('precondition', `The store does not use the feature '${feature}' yet`);
-}
-
-/** The features that these changes use for the first time in this store. */
+/** The features that these changes record for the first time. */
 export function newFeaturesIn(
   changes: readonly { readonly do: string; readonly kind?: string; readonly key?: string }[],
   registry: UsedFeatures,
@@ -128,9 +85,9 @@ export function formatFor(features: readonly string[]): number {
   return Math.max(0, ...features.map(requireKnownFeature));
 }
 
-/** The newest store format that this version can read, or 0 if it has no feature that needs one. */
+/** The newest store format that this version can read. */
 export function newestFeatureFormat(): number {
-  return Math.max(0, ...STORE_FEATURES.values());
+  return Math.max(...STORE_FEATURES.values());
 }
 
 /** Returns the feature's format. */

@@ -5,13 +5,11 @@ import type { LogService } from '../log/log-service.ts';
 import { BATCH_LOG_LIST, type LogRows } from './log-rows.ts';
 
 /**
- * A part of a checkpoint's description, which is absent if there are no batch logs and no part follows. For each, it has the id, the
+ * A part of a checkpoint's description, which an old checkpoint may lack. For each batch log, it has the id, the
  * state as JSON, and the end offset and highest timestamp of each event in its index.
  */
-export function writeBatchLogs(w: ByteWriter, logs: LogService, rows: LogRows, isFollowed: boolean): void {
-  const batchLogs = [...logs.byId.values()].filter(isBatchLog);
-  if (batchLogs.length === 0 && !isFollowed) return;
-  rows.write(w, BATCH_LOG_LIST, batchLogs);
+export function writeBatchLogs(w: ByteWriter, logs: LogService, rows: LogRows): void {
+  rows.write(w, BATCH_LOG_LIST, [...logs.byId.values()].filter(isBatchLog));
 }
 
 export function readBatchLogs(r: ByteReader, logs: LogService): void {

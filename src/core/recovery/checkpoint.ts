@@ -7,14 +7,7 @@ import { BrokerError } from '../errors.ts';
 import { EventLog } from '../log/event-log.ts';
 import type { LogService } from '../log/log-service.ts';
 import type { LogSettings } from '../log-types.ts';
-import {
-  featuresInUse,
-  formatFor,
-  INDEX_PAGES,
-  LOG_WINDOWS,
-  newestFeatureFormat,
-  NUMBERED_CALLS,
-} from '../ports/store-features.ts';
+import { featuresInUse, formatFor, newestFeatureFormat, STORE_FORMAT } from '../ports/store-features.ts';
 import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
 import { KeyedGroups } from '../queue/state/keyed-groups.ts';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.ts';
@@ -39,8 +32,8 @@ import { assertCounts } from './checkpoint-counts.ts';
  * loading takes one read.
  */
 const MAGIC = 0x31435150;
-/** The format of a store that uses none of `STORE_FEATURES`. A feature raises the number, and may add a last part to the description. */
-const VERSION = 3;
+/** The oldest format with today's message table. Later formats add parts at the end of the description, which older checkpoints lack. */
+const OLDEST_FORMAT = 3;
 const HEAD_BYTES = 16;
 const DESCRIPTION_SHARE_MAX = 1 / 8;
 
@@ -86,24 +79,16 @@ export function writeCheckpoint(
   w.varint(end);
   writeShared(w, core);
   writeRetired(w, core);
-  const hasPages = logs.pages.pagedLogs.size > 0;
-  const hasCalls = !core.calls.isEmpty;
-  writeBatchLogs(w, logs, logRows, hasCalls || hasPages || core.queues.groupStates.count > 0);
-  writeGroupStates(w, core.queues, hasCalls || hasPages);
-  writePagedLogs(w, logs, hasCalls);
+  writeBatchLogs(w, logs, logRows);
+  writeGroupStates(w, core.queues);
+  writePagedLogs(w, logs);
   core.calls.save(w);
   const description = tables.partsOf(w);
   const length = description.reduce((sum, part) => sum + part.length, 0);
   const head = new ByteWriter(HEAD_BYTES);
   head.u32(MAGIC);
   const pending = [...core.pendingFormats].map(({ format }) => format);
-  // Derive these formats from the state itself, because only the controller partition has the registry that lists the
-  // features.
-  if (hasPages) pending.push(formatFor([INDEX_PAGES]));
-  if (hasCalls) pending.push(formatFor([NUMBERED_CALLS]));
-  if ([...logs.byId.values()].some(({ batches }) => batches?.windows !== undefined))
-    pending.push(formatFor([LOG_WINDOWS]));
-  head.u32(Math.max(VERSION, formatFor(featuresInUse(registry)), ...pending));
+  head.u32(Math.max(STORE_FORMAT, formatFor(featuresInUse(registry)), ...pending));
   head.u64(length);
   const padding = new Uint8Array((8 - (length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), ...description, padding];
@@ -178,7 +163,6 @@ function writeNames(w: ByteWriter, queues: QueueService, { registry, tables }: C
   }
 }
 
-/** Follows the required part of the description, so that older versions can ignore it. */
 function writeShared(w: ByteWriter, { queues }: CoreContext): void {
   w.varint(queues.live.shared.size);
   for (const extent of queues.live.shared) w.u64(extent);
@@ -211,8 +195,8 @@ export function readCheckpoint(state: PartitionState, data: Uint8Array, owned = 
   if (head.u32() !== MAGIC)
     throw new BrokerError('internal', 'Cannot read the checkpoint: its header is invalid');
   const version = head.u32();
-  const newest = Math.max(VERSION, newestFeatureFormat());
-  if (version > newest || (version < VERSION && version !== 1)) {
+  const newest = newestFeatureFormat();
+  if (version > newest || (version < OLDEST_FORMAT && version !== 1)) {
     throw new BrokerError(
       'internal',
       `Cannot read checkpoint format ${String(version)}: this version of Polymq supports formats up to ${String(newest)}. Use the version that wrote it, or a newer one`,

@@ -4,11 +4,10 @@ import type { Queue } from '../queue/state/grouped-queue.ts';
 import type { QueueStore } from '../queue/state/queue-store.ts';
 
 /**
- * The part of a checkpoint's description that follows the batch logs, and is absent if no group has a state and no part follows. For each
+ * The part of a checkpoint's description that follows the batch logs, which an old checkpoint may lack. For each
  * durable queue with states, it has the id, and the channel and slot of each state. The table has the rest.
  */
-export function writeGroupStates(w: ByteWriter, { groupStates }: QueueStore, isFollowed: boolean): void {
-  if (groupStates.count === 0 && !isFollowed) return;
+export function writeGroupStates(w: ByteWriter, { groupStates }: QueueStore): void {
   const queues = groupStates.queues().filter(({ settings }) => settings.durable);
   w.varint(queues.length);
   for (const groupedQueue of queues) {

@@ -3,7 +3,7 @@ import type { Changes } from '../registry/changes.ts';
 import type { PartitionState } from './checkpoint.ts';
 import { writeCheckpoint } from './checkpoint.ts';
 import { Reclaimer } from './reclaimer.ts';
-import { Pager, type PagingFeature } from '../log/pages/pager.ts';
+import { Pager } from '../log/pages/pager.ts';
 import { CheckpointDraft } from './checkpoint-draft.ts';
 import { EVENT_TABLE } from './index-tables.ts';
 import { Cleaner } from './cleaner.ts';
@@ -52,17 +52,12 @@ export class Housekeeping {
   checkpoints = 0;
 
   /** `replayed`: where replay began, and how many entries it read. Each entry counts as one commit. */
-  constructor(
-    state: PartitionState,
-    changes: Changes,
-    replayed: { from: number; entries: number },
-    paging: PagingFeature,
-  ) {
+  constructor(state: PartitionState, changes: Changes, replayed: { from: number; entries: number }) {
     this.#state = state;
     state.core.clock.onRewind?.((ms) => (this.#failedAt -= ms));
     this.#changes = changes;
     this.#cleaner = new Cleaner(state);
-    this.#pager = new Pager(state.core, state.logs, paging, {
+    this.#pager = new Pager(state.core, state.logs, {
       mayRun: () => !this.#rests && this.#running === undefined,
       passed: (events) => this.#paged(events),
     });

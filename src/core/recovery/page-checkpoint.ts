@@ -3,13 +3,8 @@ import type { EventLog } from '../log/event-log.ts';
 import type { LogService } from '../log/log-service.ts';
 import { StoredPage } from '../log/pages/stored-page.ts';
 
-/** A part of a checkpoint's description, which is absent if no log has index pages and no part follows. For each that has: its id, first key and summaries. */
-export function writePagedLogs(
-  w: ByteWriter,
-  { pages: { pagedLogs } }: LogService,
-  isFollowed: boolean,
-): void {
-  if (pagedLogs.size === 0 && !isFollowed) return;
+/** A part of a checkpoint's description, which an old checkpoint may lack. For each log with index pages: its id, first key and summaries. */
+export function writePagedLogs(w: ByteWriter, { pages: { pagedLogs } }: LogService): void {
   w.varint(pagedLogs.size);
   for (const { id, firstKey, pages } of pagedLogs) {
     w.u32(id);

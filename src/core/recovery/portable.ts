@@ -2,7 +2,7 @@ import { BrokerError } from '../errors.ts';
 import { setAsideEvent } from '../log/damaged-events.ts';
 import { DamagedBytes } from '../ports/journal.ts';
 import type { Journal, Position } from '../ports/journal.ts';
-import { featuresInUse, formatFor } from '../ports/store-features.ts';
+import { featuresInUse, formatFor, STORE_FORMAT } from '../ports/store-features.ts';
 import { State } from '../queue/state/message-table.ts';
 import { BodyWriter, Losses } from '../records/body-writer.ts';
 import { RecordType } from '../records/records.ts';
@@ -161,7 +161,7 @@ export async function importStates(
   for (const share of shares) await place(share);
   for (const { state } of shares.toReversed()) {
     const { journal } = state.core;
-    await journal.raiseFormat?.(formatFor(featuresInUse(state.registry)));
+    await journal.raiseFormat?.(Math.max(STORE_FORMAT, formatFor(featuresInUse(state.registry))));
     await journal.writeCheckpoint(journal.position, await checkpointOf(state));
   }
   return stats;

@@ -29,24 +29,29 @@ export async function raiseFormat<T>(
   requireOnAllNodes?.(features);
   pendingFormats.add(pending);
   try {
-    await journal.raiseFormat?.(pending.format);
-    // A checkpoint that is being written now still has the old format.
-    await housekeeping.idle();
-    const target = housekeeping.checkpoints + CHECKPOINTS_KEPT;
-    for (let attempt = 0; housekeeping.checkpoints < target; attempt++) {
-      if (attempt >= ATTEMPTS_MAX)
-        throw new BrokerError(
-          'unavailable',
-          `Cannot prepare the store for ${features.join(', ')}: no checkpoint could be written. Try again later`,
-        );
-      if (state.queues.admission.stopping) throw shuttingDown();
-      await journal.flush();
-      await housekeeping.run();
-    }
+    if (journal.raiseFormat === undefined) await replaceCheckpoints(state, housekeeping);
+    else await journal.raiseFormat(pending.format);
     // An older node that joined meanwhile may have loaded an old checkpoint, and would follow the journal from there.
     requireOnAllNodes?.(features);
     return await record();
   } finally {
     pendingFormats.delete(pending);
+  }
+}
+
+/** Raises the format of a journal that has no other place for it than its checkpoints. */
+async function replaceCheckpoints(state: PartitionState, housekeeping: Housekeeping): Promise<void> {
+  // A checkpoint that is being written now may still have the old format.
+  await housekeeping.idle();
+  const target = housekeeping.checkpoints + CHECKPOINTS_KEPT;
+  for (let attempt = 0; housekeeping.checkpoints < target; attempt++) {
+    if (attempt >= ATTEMPTS_MAX)
+      throw new BrokerError(
+        'unavailable',
+        "Cannot raise the store's format: no checkpoint could be written. Check that the store has free space",
+      );
+    if (state.queues.admission.stopping) throw shuttingDown();
+    await state.core.journal.flush();
+    await housekeeping.run();
   }
 }

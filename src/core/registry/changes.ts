@@ -26,7 +26,7 @@ function additionOf(changes: readonly Change[]): false | 'entries' | 'channels' 
     changes.some(({ do: kind }) => kind === 'create-queue' || kind === 'create-log' || kind === 'set-alias')
   )
     return 'channels';
-  // Index pages free memory, so a store must be able to start using them during a memory alarm.
+  // A store must be able to record its features during a memory alarm, or it could not open.
   return (
     changes.some(
       (change) => change.do === 'put' && change.kind !== STORE_FEATURE_KIND && change.passesAlarm !== true,

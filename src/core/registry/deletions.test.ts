@@ -6,7 +6,6 @@ import { MemoryJournal } from '../../journal/memory/index.ts';
 import { openBroker, type OpenBroker } from '../broker.ts';
 import { channelName, type ChannelName } from '../channel-name.ts';
 import { BrokerError } from '../errors.ts';
-import { COMMITS, useStoreFeature } from '../ports/store-features.ts';
 import type { DeadLetterSettings, Delivery } from '../queue-types.ts';
 
 const SOURCE = channelName('source');
@@ -88,7 +87,6 @@ describe.each(Object.entries(WAYS))('%s, whose target is being deleted', (_, { t
         deadLetter: { ...deadLetter(to), maxReceiveCount: 1, reasons: ['max-receives'] as const },
       };
       await broker.change([
-        useStoreFeature(COMMITS),
         { do: 'create-queue', channel: SOURCE, settings: settings ?? {} },
         toLog
           ? { do: 'create-log', channel: TARGET }

@@ -3,10 +3,11 @@ import { BrokerError } from '../../core/errors.ts';
 import { newestFeatureFormat, STORE_FEATURES } from '../../core/ports/store-features.ts';
 import type { FileLayer } from './files/file-layer.ts';
 import { readWhole, writeWhole } from './files/files.ts';
+import { evenWhenFull } from './write/reserve.ts';
 import { FORMAT_FILE } from './layout.ts';
 
-/** The format of a store that uses none of `STORE_FEATURES`. */
-export const FORMAT = 1;
+/** The format of an old store that has recorded none of `STORE_FEATURES`. */
+const FIRST_FORMAT = 1;
 
 /** The contents of a store's format file. */
 export interface StoreFormat {
@@ -28,7 +29,7 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
       `${path} is damaged. Restore it from a backup or see docs/storage.md`,
     );
   }
-  const newest = Math.max(FORMAT, newestFeatureFormat());
+  const newest = newestFeatureFormat();
   if (fields.format > newest) {
     throw new BrokerError(
       'precondition',
@@ -37,7 +38,7 @@ export async function readFormat(files: FileLayer, directory: string): Promise<S
     );
   }
   // The numbers have gaps, because features share them with the checkpoint formats.
-  const known = [FORMAT, ...STORE_FEATURES.values()];
+  const known = [FIRST_FORMAT, ...STORE_FEATURES.values()];
   if (!known.includes(fields.format)) {
     throw new BrokerError(
       'precondition',
@@ -55,10 +56,10 @@ export async function writeFormat(files: FileLayer, directory: string, format: S
 
 /** Does nothing if the store has this format or a newer one. */
 export async function raiseFormat(files: FileLayer, directory: string, format: number): Promise<void> {
-  if (format <= FORMAT) return;
   const before = await readFormat(files, directory);
   if (before === undefined) throw new BrokerError('internal', `${join(directory, FORMAT_FILE)} is missing`);
-  if (before.format < format) await writeFormat(files, directory, { ...before, format });
+  if (before.format >= format) return;
+  await evenWhenFull(files, directory, () => writeFormat(files, directory, { ...before, format }));
 }
 
 function parse(text: string): StoreFormat | undefined {

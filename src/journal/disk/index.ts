@@ -6,7 +6,8 @@ import type { Journal } from '../../core/ports/journal.ts';
 import { fencedFiles } from './lock/fenced-files.ts';
 import type { FileLayer } from './files/file-layer.ts';
 import { writable } from './files/files.ts';
-import { FORMAT, readFormat, writeFormat } from './format.ts';
+import { STORE_FORMAT } from '../../core/ports/store-features.ts';
+import { readFormat, writeFormat } from './format.ts';
 import { DiskJournal } from './journal.ts';
 import { FORMAT_FILE, parseSegmentName, TEMPORARY_SUFFIX } from './layout.ts';
 import { nodeFiles } from './files/node-files.ts';
@@ -62,7 +63,7 @@ export async function openDiskJournal(options: DiskJournalOptions): Promise<Jour
     const before = await readFormat(files, directory);
     if (before === undefined) await refuseForeign(files, directory);
     const format = {
-      format: before?.format ?? FORMAT,
+      format: before?.format ?? STORE_FORMAT,
       extentBytes: before?.extentBytes ?? wholeExtent(options.extentBytes ?? DEFAULT_EXTENT_BYTES),
       epoch: (before?.epoch ?? 0) + 1,
     };

@@ -55,7 +55,7 @@ export class ExtentIndex {
     if (last > subject) this.#spans.set(subject, Math.max(last, this.#spans.get(subject) ?? 0));
   }
 
-  /** Keeps only runs of messages for the extents that end before the message `seq`. An earlier release cannot read the result. */
+  /** Keeps only runs of messages for the extents that end before the message `seq`. */
   thinBefore(seq: number): void {
     for (const extent of this.#detailed) {
       if ((extent.seqs.at(-1) as number) >= seq) return;

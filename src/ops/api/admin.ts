@@ -188,9 +188,6 @@ function addStatus(app: Routes, clients: ApiClients, options: AdminOptions): voi
     const partition = options.partitionOf?.(isQueue ? { queue: name } : { log: name }) ?? CONTROLLER;
     return { ...status(), channel: { name: broker.baseOf(name), partition } };
   });
-  app.post('/api/v1/cluster/finalize', async (): Promise<Json<'Finalized'>> => {
-    return { outcome: (await requireCluster(options).finalize?.()) ?? 'not-needed' };
-  });
   app.get('/api/v1/overview', async (request) => ({
     ...(await overviewOf(options.overview, clients.brokerOf(request), options.groups)),
     cluster: await options.clusterUsage?.read(),

@@ -38,15 +38,15 @@ it.each([3, 1_100])('counts the blocked messages of %i held groups among many', 
   expect((await groups.list(channel, { search: '119', max: 1 })).groups).toMatchObject([{ id: '119' }]);
 });
 
-it("gives no count, and says why it has no list, if the queue's leader runs 0.7.0", async () => {
+it("gives no count, and says why it has no list, if the queue's leader does not answer", async () => {
   const stats = (await orderedQueue(1, 1)).queueStats(channel)!;
   const bus: NodeBus = {
     ...SINGLE_NODE,
-    members: () => [SINGLE_NODE.self, 'older'],
+    members: () => [SINGLE_NODE.self, 'starting'],
     request: () =>
       Promise.reject(new BrokerError('unavailable', 'No such service', { errorCode: 'missing-service' })),
   };
   const groups = new MessageGroups({ partitions: () => [], clock }, bus);
   expect((await groups.factsOf([stats])).size).toBe(0);
-  await expect(groups.list(channel, { search: '', max: 1 })).rejects.toThrow(/release before 0\.8\.0/);
+  await expect(groups.list(channel, { search: '', max: 1 })).rejects.toThrow('has not answered');
 });

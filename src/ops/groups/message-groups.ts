@@ -50,7 +50,7 @@ export class MessageGroups {
     this.#watches = new WeakMap();
   }
 
-  /** By real name. A queue without groups is left out, and so is one whose leader has not answered or runs 0.7.0. */
+  /** By real name. A queue without groups is left out, and so is one whose leader has not answered. */
   async factsOf(queues: readonly QueueStats[]): Promise<ReadonlyMap<ChannelName, GroupFacts>> {
     const facts = new Map<ChannelName, GroupFacts>();
     const wanted = new Set<ChannelName>();
@@ -80,7 +80,7 @@ export class MessageGroups {
     if (found !== undefined) return found;
     throw new BrokerError(
       'unavailable',
-      `Cannot list the groups of '${queue}', because the node that leads it has not answered, or runs a release before 0.8.0. Its messages can still be browsed.`,
+      `Cannot list the groups of '${queue}', because the node that leads it has not answered. Its messages can still be browsed.`,
     );
   }
 

@@ -37,9 +37,6 @@ const SUMMED = [
   'liveRate',
 ] as const;
 
-/** The points of a node of 0.7.0 lack these. */
-const RATES_SINCE_0_8: Partial<Point> = { logRate: 0, liveRate: 0 };
-
 export const NO_RATES: Rates = { inRate: 0, outRate: 0, deadLetterRate: 0 };
 export const EMPTY_SAMPLE: Sample = {
   ready: 0,
@@ -71,7 +68,7 @@ export function addPoints(byNode: readonly (readonly Point[])[]): readonly Point
   const end = Math.min(...byNode.map((points) => points.at(-1)?.at ?? Infinity));
   const sums = new Map<number, Point>();
   for (const point of byNode.flat().filter(({ at }) => at <= end)) {
-    const sum = { ...RATES_SINCE_0_8, ...point };
+    const sum = { ...point };
     const known = sums.get(point.at);
     for (const field of SUMMED) sum[field] = roundRate(sum[field] + (known?.[field] ?? 0));
     sums.set(point.at, { ...sum, oldestAgeMs: Math.max(point.oldestAgeMs, known?.oldestAgeMs ?? 0) });

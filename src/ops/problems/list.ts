@@ -3,10 +3,7 @@ import { WATCHED } from './codes.ts';
 
 const BROKER = { kind: 'broker', type: 'Broker', name: 'node' };
 
-/**
- * The problems of a topology, with those that are judged by progress first. A leader of 0.7.0 sends no `unreachableNodes`, and none
- * of those problems.
- */
+/** The problems of a topology, with those that are judged by progress first. */
 export function problemListOf(topology: Json<'Topology'>): Json<'ProblemList'> {
   const { nodes, truncated, unreachableNodes, brokerProblems = [] } = topology;
   const problems = nodes.flatMap(({ kind, resourceId, type, name, channel, missing, problems: found }) =>

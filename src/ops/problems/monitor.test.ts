@@ -7,7 +7,7 @@ import { MessageEvents } from '../../core/ports/observer.ts';
 import { problemListOf } from './list.ts';
 import { ProblemMonitor, type MonitorParts } from './monitor.ts';
 
-it('keeps what it knows of the other nodes, and counts one of 0.7.0 as unreachable', async () => {
+it('keeps what it knows of the other nodes, and counts one that does not answer as unreachable', async () => {
   const findings = [{ code: 'group-blocked' }, { code: 'of-a-later-release' }];
   const bus: NodeBus = {
     ...SINGLE_NODE,

@@ -25,7 +25,7 @@ export interface MonitorParts extends QueueRoundParts, ReaderRoundParts, NodeRou
 }
 
 export interface ClusterFindings extends Findings {
-  /** Nodes that have not answered, as one of 0.7.0 never does. */
+  /** Nodes that have not answered. */
   readonly unreachableNodes: number;
 }
 

@@ -4,14 +4,10 @@ import { ON_CONTROLLER } from '../../core/ports/placement.ts';
 import type { Caller, ResourceServiceParts } from './types.ts';
 import type { ServedBy } from '../../core/ports/services.ts';
 import { RESOURCES, type AdminRequest } from './services.ts';
-import { UNKNOWN_HOST } from '../../core/access/resource.ts';
 
 const READS: ReadonlySet<AdminRequest['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 /** How long a read waits for the controller to have a leader. That leader may take longer to answer. */
 const READ_WAIT_MS = 3_000;
-
-/** A node of 0.7.0 forwards a publish without its caller's origin. */
-const WITHOUT_ORIGIN = { origin: UNKNOWN_HOST };
 
 /**
  * Answers the admin API's requests about resources. In a cluster they run on the controller's leader, under the caller's access
@@ -23,9 +19,7 @@ export class ResourceService {
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
-    this.#service = RESOURCES.serve(parts.placement, ([caller, request]) =>
-      this.#runHere({ ...WITHOUT_ORIGIN, ...caller }, request),
-    );
+    this.#service = RESOURCES.serve(parts.placement, ([caller, request]) => this.#runHere(caller, request));
   }
 
   stop(): void {

@@ -29,7 +29,7 @@ const EXACT_JSON: Codec<CallerRequest> = {
 /** Runs an admin request about resources on the controller's leader. */
 export const RESOURCES = declareService<Call<CallerRequest>>({
   name: 'admin.resources',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: EXACT_JSON,
   answer: json(),

@@ -66,7 +66,7 @@ export interface TopologyQuery {
   readonly focus?: string | undefined;
   readonly paths?: 'true' | 'false' | undefined;
   readonly depth?: number | undefined;
-  /** Only the nodes that have problems, without their neighbours. A node of 0.7.0 ignores it. */
+  /** Only the nodes that have problems, without their neighbours. */
   readonly onlyProblems?: true;
   readonly max: number;
 }

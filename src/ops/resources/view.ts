@@ -224,7 +224,7 @@ export class ResourceView {
     const since = (time = 0): number => (time === 0 ? Infinity : clock.now() - time);
     return {
       unusedMs: since(activity?.lastUsedAt),
-      readyMs: since(activity?.readySince ?? activity?.oldestEnqueuedAt),
+      readyMs: since(activity?.readySince),
     };
   }
 

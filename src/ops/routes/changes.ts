@@ -6,12 +6,6 @@ import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
 import type { Requirement } from '../../core/access/resource.ts';
 import { BrokerError } from '../../core/errors.ts';
-import {
-  ROUTE_DECODING,
-  ROUTE_OPTIONS,
-  ROUTE_STANDARD_JSON,
-  useStoreFeature,
-} from '../../core/ports/store-features.ts';
 import type { RouteDefinition } from './definition.ts';
 import { secondRoute } from './local-source.ts';
 import {
@@ -30,7 +24,6 @@ import type { RunningRoutes } from './running-routes.ts';
 import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.ts';
 import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.ts';
 import { compileFilter } from './filter.ts';
-import { usesKey } from './key-template.ts';
 import type { Change } from '../../core/registry/types.ts';
 import { routesFrom } from '../../core/queue-state.ts';
 import type { Broker } from '../../core/broker-api.ts';
@@ -147,9 +140,6 @@ async function storeRoute(
   if (before === undefined) requireRoomFor(parts, name);
   checkEndpoints(parts, checked, (other) => other === formerName || later?.has(other) === true);
   compileFilter(definition.filter, parts.compilePattern);
-  if (needsFeature(definition)) await broker.change([useStoreFeature(ROUTE_OPTIONS)]);
-  if (definition.decode === true) await broker.change([useStoreFeature(ROUTE_DECODING)]);
-  if (definition.standardJson === true) await broker.change([useStoreFeature(ROUTE_STANDARD_JSON)]);
   const changes: Change[] = [
     { do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 },
   ];
@@ -160,11 +150,6 @@ async function storeRoute(
   }
   if (before !== undefined && !isSameSource) changes.push(...leaveSource(parts, before, name));
   await broker.change(changes);
-}
-
-function needsFeature({ to, key = '', filter, start = 'new', ...flags }: RouteDefinition): boolean {
-  const hasFlag = [flags.paused, flags.keepTypes, flags.encode].includes(true);
-  return hasFlag || start !== 'new' || filter?.body !== undefined || usesKey(key) || usesKey(to);
 }
 
 function requireAccess(parts: RouteParts, client: Client, record: RouteRecord): void {

@@ -1,15 +1,13 @@
 import type { Broker } from '../../core/broker-api.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { RecordChange } from '../../core/ports/registry-view.ts';
-import { featuresInUse, STORED_ACCESS, useStoreFeature } from '../../core/ports/store-features.ts';
 
-/** Writes the entries of one registry kind that earlier releases would ignore, and limits their number. */
+/** Writes the entries of one registry kind, and limits their number. */
 export class StoredChanges {
   readonly #broker: Broker;
   readonly #plural: string;
   readonly #max: number;
   #adding = 0;
-  #raisingFormat: Promise<unknown> | undefined;
 
   constructor(broker: Broker, plural: string, max: number) {
     this.#broker = broker;
@@ -19,10 +17,6 @@ export class StoredChanges {
 
   async apply(change: RecordChange): Promise<void> {
     const { registry } = this.#broker;
-    if (!featuresInUse(registry).includes(STORED_ACCESS))
-      await (this.#raisingFormat ??= this.#broker
-        .change([useStoreFeature(STORED_ACCESS)])
-        .finally(() => (this.#raisingFormat = undefined)));
     const added = Number(change.do === 'put' && registry.get(change.kind, change.key) === undefined);
     if (added > 0 && registry.count(change.kind) + this.#adding >= this.#max)
       throw new BrokerError('limit', `There are ${this.#max} ${this.#plural} already, which is the limit.`);

@@ -143,7 +143,7 @@ export class Baseline {
   /** The value that a registry entry must have. Undefined: it must not exist. */
   #revised(kind: string, key: string, values: { saved: unknown; current: unknown }): unknown {
     const { current } = values;
-    // The journal still holds the records of a feature that has been used.
+    // A store that started on a full disk records its features after the baseline was taken.
     if (kind === STORE_FEATURE_KIND) return current;
     // A reset must not bring back a removed user, an old secret or a revoked right.
     if (SECURITY_KINDS.includes(kind)) return current;

@@ -2,7 +2,6 @@ import { connect, type ConsumeMessage, type Options } from 'amqplib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { startServer, urlOf, type ServerOptions } from '../../support/broker/server.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 import { LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
@@ -272,12 +271,10 @@ it('serves a quiet group before the rest of a flood in the fair mode', async () 
 });
 
 it('applies a policy, its change and its removal to the messages that wait or are held', async () => {
-  const { server, channel, held, send, consume, expectNext, policy } = await start({});
+  const { channel, held, send, consume, expectNext, policy } = await start({});
   await send('a1 a2 b1 b2 a3');
   const a1 = await channel.get('jobs');
-  expect(featuresInUse(server.broker.registry)).not.toContain('message-groups');
   expect((await policy({ 'group-mode': 'ordered', 'group-header': 'customer' })).status).toBe(201);
-  expect(featuresInUse(server.broker.registry)).toContain('message-groups');
   await consume();
   await expectNext('b1');
   // All messages have the same routing key.
@@ -373,9 +370,8 @@ it.each([
   [{ ...ORDERED, 'x-max-priority': 5 }, 'cannot have both message groups and x-max-priority'],
   [{ ...ORDERED, 'x-queue-type': 'stream' }, 'of queue type rabbit_stream_queue'],
 ])('refuses the arguments %j', async (table, text) => {
-  const { channel, server } = await start(undefined);
+  const { channel } = await start(undefined);
   await expect(channel.assertQueue('jobs', { arguments: table })).rejects.toThrow(text);
-  expect(featuresInUse(server.broker.registry)).not.toContain('message-groups');
 });
 
 it('refuses a second declaration with other groups, and an invalid policy', async () => {

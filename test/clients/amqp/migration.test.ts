@@ -104,7 +104,7 @@ it('says what differs about a user that an earlier run has moved', async () => {
     });
   await step(running, 'import', { definitions: fileWith('a') });
   const planWith = (value: string) =>
-    step(running, 'plan', { definitions: fileWith(value), connection: 'none', address: '' });
+    step(running, 'plan', { definitions: fileWith(value), connection: 'none', address: '', vhosts: [] });
   expect(await planWith('a')).toMatchObject({ skipped: [] });
   expect(await planWith('b')).toMatchObject({
     skipped: [
@@ -267,7 +267,7 @@ it('takes nothing from a queue that has a consumer or an unaccepted risk, and mo
 }, 120_000);
 
 const plan = (file: object) =>
-  step(target(), 'plan', { definitions: JSON.stringify(file), connection: 'none', address: '' });
+  step(target(), 'plan', { definitions: JSON.stringify(file), connection: 'none', address: '', vhosts: [] });
 
 it.each([
   ['classic', 'max-length', 1],

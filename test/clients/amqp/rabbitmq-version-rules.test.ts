@@ -3,7 +3,6 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
 import type { RabbitMqVersion } from '../../../src/connectors/amqp/rabbitmq-versions.ts';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import { metricsOf, startServer, urlOf } from '../../support/broker/server.ts';
 import { startStrictServer } from '../../support/broker/strict.ts';
@@ -290,10 +289,9 @@ describe('x-modulus-hash', () => {
   });
 
   it('gives each key one queue, whatever the order of binding', async () => {
-    const { raw, server, declare, takeAll } = await start('4.3');
+    const { raw, declare, takeAll } = await start('4.3');
     const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
     const shares: string[][] = [];
-    expect(featuresInUse(server.broker.registry)).not.toContain('modulus-hash-exchanges');
     for (const exchange of ['abc', 'cab']) {
       await raw.exchange(exchange, 'x-modulus-hash', { durable: true });
       for (const queue of exchange) {
@@ -306,7 +304,6 @@ describe('x-modulus-hash', () => {
     }
     expect(shares[1]).toEqual(shares[0]);
     expect(shares[0]!.flatMap((share) => share.split(' ')).sort()).toEqual(keys.sort());
-    expect(featuresInUse(server.broker.registry)).toContain('modulus-hash-exchanges');
   });
 });
 

@@ -7,7 +7,6 @@ import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { silentLog, type Log } from '../../../src/base/log.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { folderWith } from '../../support/broker/dev.ts';
 import { metricsOf, startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.ts';
@@ -321,7 +320,6 @@ describe('a broker with users', { timeout: 120_000 }, () => {
     const first = await start({ authentication });
     const root = await as(first, 'root');
     for (const topic of ['open', 'closed']) await autoCreate(root, topic);
-    expect(featuresInUse(first.broker.registry)).not.toContain('stored-access');
     await addUser(root, 'kept');
     await addAcls(root, allow('kept', 'write', '*'), deny('kept', 'write', 'closed'));
     await setQuota(root, { user: 'kept' }, 'consumer_byte_rate', 7);
@@ -341,7 +339,6 @@ describe('a broker with users', { timeout: 120_000 }, () => {
     );
     const second = await start({ authentication, testApi: { enable: true } }, { folder });
     await second.testApi!.reset({});
-    expect(featuresInUse(second.broker.registry)).toContain('stored-access');
     const admin = await as(second, 'root');
     const kept = await as(second, 'kept');
     await autoCreate(admin, 'open');

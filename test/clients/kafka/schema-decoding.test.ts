@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { cli, KafkaAdminApi } from './admin-support.ts';
 import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
@@ -279,7 +278,6 @@ describe('a route', () => {
     await api.create('sqs-queue', { name: 'orders', attributes: { MaximumMessageSize: '1024' } });
     const filter = { body: { total: [{ numeric: ['>', 100] }] } };
     await api.create('route', { name: 'json', from: ORDERS, to: 'sqs.orders', decode: true, filter });
-    expect(featuresInUse(running.broker.registry)).toContain('route-decoding');
     const unknown = prefixed(77, avroOf(ORDER, PAID));
     const large = prefixed(value.id, avroOf(ORDER, { ...PAID, order: 'x'.repeat(2000) }));
     await produceTo(
@@ -317,7 +315,6 @@ describe('a route', () => {
       standardJson: true,
       filter: { attributes },
     });
-    expect(featuresInUse(running.broker.registry)).toContain('route-standard-json');
     await produceTo(
       running,
       { value: prefixed(value.id, avroOf(ORDER, PAID)) },

@@ -4,7 +4,6 @@ import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
 import { batchOf, commit, connected, fetchFrom, produce, wireOf } from './kafka-server.ts';
 import { ORDERS, PATIENT, startKafkaKit } from './kit-rig.ts';
-import { featuresInUse, LOG_WINDOWS } from '../../../src/core/ports/store-features.ts';
 import { metricsOf, startServer } from '../../support/broker/server.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { KafkaAdminApi } from './admin-support.ts';
@@ -369,9 +368,7 @@ it('raises the store format at the first join, continues after a restart, and is
     'share.record.lock.duration.ms': String(LOCK_MS),
   });
   await before.ann.progress();
-  expect(featuresInUse(before.server.broker.registry)).not.toContain(LOG_WINDOWS);
   expect(await (await before.ann.join()).fetch()).toBe('1-3#1');
-  expect(featuresInUse(before.server.broker.registry)).toContain(LOG_WINDOWS);
   await before.ann.ack(1, 2, 'release', 'accept');
   await before.server.stop();
 

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { copyFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -10,7 +9,6 @@ import { text } from 'node:stream/consumers';
 import { connect } from 'node:tls';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
 import { runProgram } from '../../../src/app/cli/program.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { folderWith, startDev } from '../../support/broker/dev.ts';
@@ -18,7 +16,6 @@ import { certificateExpiries } from '../../support/deploy-files/monitoring.ts';
 import { TestAuthority } from '../../support/harness/certificates.ts';
 
 const DAY_MS = 86_400_000;
-const release = builtRelease(RELEASE_BEFORE_FINALIZE);
 const read = (folder: string, name: string): string => readFileSync(join(folder, name), 'utf8');
 const endOf = (folder: string, name: string): number =>
   Date.parse(new X509Certificate(read(folder, name)).validTo) / 1000;
@@ -171,25 +168,23 @@ describe('a renewal', () => {
     });
   });
 
-  it.skipIf(release === undefined)(
-    "of 0.4.0's set-up locks out no client that trusts both authorities",
-    async () => {
-      const folder = folderWith({});
-      execFileSync(process.execPath, [join(release!, 'dist/app/main.js'), 'secure', folder]);
-      const old = read(folder, 'ca.pem');
-      const { running, call } = await serve(folder);
-      const accepts = (...trusted: string[]): Promise<boolean[]> => {
-        running.reload();
-        return Promise.all(trusted.map((ca) => call('/health', { ca }).then(Boolean, () => false)));
-      };
-      await secure(folder, ['--new-authority']);
-      const both = read(folder, 'ca.pem');
-      const first = new X509Certificate(both).toString();
-      expect(await accepts(old, both, first)).toEqual([true, true, false]);
-      await secure(folder, ['--renew']);
-      expect(await accepts(old, both, first)).toEqual([false, true, true]);
-    },
-  );
+  it("of a set-up without the authority's key locks out no client that trusts both authorities", async () => {
+    const folder = folderWith({});
+    await secure(folder, []);
+    rmSync(join(folder, 'ca.key'));
+    const old = read(folder, 'ca.pem');
+    const { running, call } = await serve(folder);
+    const accepts = (...trusted: string[]): Promise<boolean[]> => {
+      running.reload();
+      return Promise.all(trusted.map((ca) => call('/health', { ca }).then(Boolean, () => false)));
+    };
+    await secure(folder, ['--new-authority']);
+    const both = read(folder, 'ca.pem');
+    const first = new X509Certificate(both).toString();
+    expect(await accepts(old, both, first)).toEqual([true, true, false]);
+    await secure(folder, ['--renew']);
+    expect(await accepts(old, both, first)).toEqual([false, true, true]);
+  });
 
   it('changes nothing without the right key, or for a certificate from elsewhere', async () => {
     const folder = await setUp([]);

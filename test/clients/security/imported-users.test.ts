@@ -62,7 +62,12 @@ describe("RabbitMQ's users on a broker with its own", { timeout: 60_000 }, () =>
     const answer = await fetch(`${urlOf(server(), 'api')}/api/v1/migrations/rabbitmq/${step}`, {
       method: 'POST',
       headers: { authorization: 'Bearer root~root-secret', 'content-type': 'application/json' },
-      body: JSON.stringify({ definitions: JSON.stringify(file), connection: 'none', address: '' }),
+      body: JSON.stringify({
+        definitions: JSON.stringify(file),
+        connection: 'none',
+        address: '',
+        vhosts: [],
+      }),
     });
     return answer.json();
   };

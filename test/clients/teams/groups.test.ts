@@ -1,6 +1,5 @@
 import { connectAsync } from 'mqtt';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { NativeClient } from '../../support/protocol-helpers/native-client.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
@@ -74,7 +73,6 @@ describe('the groups of isolated users', { timeout: 120_000 }, () => {
       await client.endAsync();
     }
     expect(await sharesOf('news/own')).toEqual(['workers~payroll/news/own', 'workers~shop/news/own']);
-    expect(featuresInUse(running.broker.registry)).toContain('own-groups');
     await restart();
     const members = await connect();
     const { client: sender } = await device('root', 'sender');

@@ -1,9 +1,7 @@
-import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../support/deployments/cluster.ts';
 import { serveCommand, type BrokerNode } from '../../support/deployments/deployment.ts';
 import { LOG_DISTURBANCES } from '../../support/deployments/disturbances.ts';
-import { polymq } from '../../crash/ledgers/copies.ts';
 import { playRounds, type Round } from './rounds.ts';
 import { routed, startKafkaLedger, startPushes } from './upgrade-loads.ts';
 
@@ -12,8 +10,8 @@ const DOWN_MS = 1_000;
 
 /**
  * Upgrades a cluster one node at a time, under load, from the release whose main file is `release` to this checkout.
- * Then it goes back to the release. With several partitions, it upgrades again, finalizes, kills a node, and starts the release in its place.
- * `isShort` goes on to the finalization as soon as each version has led the other.
+ * Then it goes back to the release. With several partitions, it upgrades again, kills a node, and starts the release in its place.
+ * `isShort` goes on to that second upgrade as soon as each version has led the other.
  * Throws if a confirmed message or offset is lost.
  */
 export function upgrade(
@@ -72,13 +70,12 @@ export function upgrade(
     }),
   ];
   const finalRounds = [
-    round('upgrade all again and finalize', async () => {
+    round('upgrade all again', async () => {
       for (const node of cluster.nodes) {
         await replace(node);
         node.start();
         await cluster.until(`${node.name} to be ready`, () => node.get('/ready'));
       }
-      assert.match(await finalize(cluster, await cluster.follower()), /was already finalized/);
     }),
     round('kill the leader and start the release in its place', async () => {
       const node = await cluster.leader();
@@ -97,13 +94,4 @@ export function upgrade(
     },
     { protocols: [routed], loads: [startPushes, startKafkaLedger] },
   );
-}
-
-/** Returns what the command prints. As an operator would, it runs it again while the outcome is unknown. */
-function finalize(cluster: Cluster, node: BrokerNode): Promise<string> {
-  return cluster.until('an answer to cluster finalize', async () => {
-    const args = ['cluster', 'finalize', '--api', node.apiUrl];
-    const text = await polymq(args).then(({ stdout }) => stdout, String);
-    return /Run this command again|No response|has not joined/.test(text) ? undefined : text;
-  });
 }

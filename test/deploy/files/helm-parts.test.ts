@@ -179,14 +179,4 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     const series = expressions.match(/\b(polymq_\w+|up)\b/g)!;
     expect(expressions.match(/\w\{namespace="default", job="shop-polymq"/g)).toHaveLength(series.length);
   });
-
-  it('renders without the values that 0.7.0 lacks, as `helm upgrade --reuse-values` does', () => {
-    const added = 'existingConfigMaps expose networkPolicy backup restore jobs prometheusRule podOverrides';
-    const absent = Object.fromEntries(added.split(' ').map((name) => [name, null]));
-    const nats = { url: 'nats:4222', image: null, persistence: null, resources: null, podOverrides: null };
-    for (const values of [{}, { mode: 'cluster', cluster: { nats } }])
-      expect(render({ ...absent, ...values }).pod).toEqual(
-        render({ ...values, cluster: { nats: { url: nats.url } } }).pod,
-      );
-  });
 });

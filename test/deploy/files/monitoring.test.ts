@@ -173,6 +173,5 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },
     });
-    await callDocumented(urlOf(cluster.leader, 'api'), 'POST /api/v1/cluster/finalize', 200);
   });
 });

@@ -4,7 +4,6 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
 import { codeOf } from '../../manual/blocks.ts';
 import { parseStages } from '../../support/deploy-files/dockerfile.ts';
 import { RULES_FILE } from '../../support/deploy-files/monitoring.ts';
@@ -25,7 +24,6 @@ const DECLARED = {
   CONNECTORS_AWS_TOPICS: '[{"name":"printed","subscriptions":[{"queue":"printed"}]}]',
 };
 const helm = program('helm', 'version');
-const release = builtRelease(RELEASE_BEFORE_FINALIZE);
 const hasTools = ['setpriv', 'curl', 'jq', 'prometheus'].every((name) => program(name, '') !== undefined);
 const read = (path: string): string => readFileSync(join(PROJECT, path), 'utf8');
 const pairs = (text: string, pattern: RegExp): Record<string, string> =>
@@ -175,19 +173,16 @@ describe.skipIf(!hasMachines || !hasTools)('the output of polymq secure', { time
     },
   );
 
-  it.skipIf(release === undefined)(
-    'of 0.4.0 gives addresses for another machine, also when asked at localhost',
-    async () => {
-      const machines = new TwoMachines();
-      await machines.start(
-        'server',
-        `node "${release}/dist/app/main.js" ${SECURE}; exec polymq serve --config etc/polymq.yaml`,
-      );
-      await machines.shell(
-        'server',
-        '. etc/admin.env; polymq users add shop --admin; polymq users rotate shop > printed',
-      );
-      await machines.shell('client', printedClientsCommand('printed', 'etc/ca.pem'));
-    },
-  );
+  it("without the authority's key gives addresses for another machine, also when asked at localhost", async () => {
+    const machines = new TwoMachines();
+    await machines.start(
+      'server',
+      `polymq ${SECURE}; rm etc/ca.key; exec polymq serve --config etc/polymq.yaml`,
+    );
+    await machines.shell(
+      'server',
+      '. etc/admin.env; polymq users add shop --admin; polymq users rotate shop > printed',
+    );
+    await machines.shell('client', printedClientsCommand('printed', 'etc/ca.pem'));
+  });
 });

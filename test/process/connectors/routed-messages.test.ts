@@ -5,7 +5,6 @@ import { connectAsync, type IPublishPacket } from 'mqtt';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/start.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
-import { featuresInUse } from '../../../src/core/ports/store-features.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { urlOf } from '../../support/broker/server.ts';
 import { AdminApi, pathOf } from '../../support/protocol-helpers/admin-api.ts';
@@ -372,14 +371,6 @@ describe('a route', () => {
     });
     await api().call('PATCH', pathOf('route', 'r'), { paused: false });
     await poll(() => bodies('out')).toEqual(['old']);
-  });
-
-  it('closes its store to earlier releases only with an option that they would ignore', async () => {
-    broker = await startBroker({});
-    await api().create('route', { name: 'r', from: 'a', to: 'b', key: 'k', paused: false, start: 'new' });
-    expect(featuresInUse(broker.broker.registry)).toEqual([]);
-    await api().call('PATCH', pathOf('route', 'r'), { paused: true });
-    expect(featuresInUse(broker.broker.registry)).toEqual(['route-options']);
   });
 
   it('refuses a start that its source cannot have', async () => {

@@ -18,7 +18,6 @@ import {
 import { assertParameters, SEED, TIME_BUDGET_MS } from './budget.ts';
 import { indexVariants } from '../../support/core/tiny-pages.ts';
 import type { CoreLimits } from '../../../src/core/core-context.ts';
-import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 
 const producer = fc.integer({ min: 0, max: 2 });
 const write = fc.oneof(
@@ -198,7 +197,6 @@ describe(`batch logs against their model (seed ${SEED})`, () => {
         const run = new Run(limits);
         await run.open();
         await createBatchLog(run.broker);
-        await run.broker.change([useStoreFeature(INDEX_PAGES)]);
         for (const one of [...steps, { do: 'crash' } as const]) await run.run(one);
       });
       await fc.assert(property, assertParameters);

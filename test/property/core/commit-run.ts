@@ -9,7 +9,6 @@ import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { PARKED } from '../../../src/core/commit-types.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import type { GroupLock } from '../../../src/core/lock-types.ts';
-import { COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type { Delivery } from '../../../src/core/queue-types.ts';
 import { exportState, importState } from '../../../src/core/recovery/portable.ts';
 import { MemoryJournal, type MemoryImage } from '../../../src/journal/memory/index.ts';
@@ -72,7 +71,6 @@ export class CommitRun {
       dedupWindowMs: Number(hasDedup),
     } as const;
     await this.#life.broker.change([
-      useStoreFeature(COMMITS),
       { do: 'create-queue', channel, settings },
       { do: 'create-queue', channel: DEAD },
     ]);

@@ -13,7 +13,6 @@ import type { LogStep } from './log-steps.ts';
 import { RETENTIONS } from './log-steps.ts';
 import { same } from './queue-views.ts';
 import type { CoreLimits } from '../../../src/core/core-context.ts';
-import { INDEX_PAGES, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 
 const LOGS = ['one', 'two'] as const;
 type LogName = (typeof LOGS)[number];
@@ -76,7 +75,6 @@ export class LogRun {
   async start(): Promise<void> {
     await this.#open();
     await this.#broker.change([
-      useStoreFeature(INDEX_PAGES),
       { do: 'create-queue', channel: TARGET, settings: { subChannelMarks: ['.g.'] } },
       ...LOGS.map((channel) => ({ do: 'create-log' as const, channel: channel as unknown as ChannelName })),
     ]);

@@ -72,7 +72,6 @@ export const ADMIN_API: Protocol = {
     // This broker has no identity provider, and is no cluster.
     ...['start', 'finish'].map((part) => open(failing(/HTTP 412/, api(`POST sign-in/${part}`, {})))),
     guarded('any $a', failing(/HTTP 404/, api('GET cluster?channel=$a')), ...filled),
-    administered(failing(/HTTP 404/, api('POST cluster/finalize'))),
     guarded('read polymq.metrics', api('GET /metrics'), ...filled),
     ...['channels', 'queues', 'resources', 'topology'].map((path) =>
       filtered('any $a', api(`GET ${path}`), ...filled),

@@ -3,7 +3,6 @@ import type { BrowsedMessage } from '../../../src/core/browse-types.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { PARKED, type Commit } from '../../../src/core/commit-types.ts';
 import type { GroupLock } from '../../../src/core/lock-types.ts';
-import { COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type { Delivery } from '../../../src/core/queue-types.ts';
 import type { Change } from '../../../src/core/registry/types.ts';
 import { audit } from '../../support/history/named-history.ts';
@@ -17,7 +16,6 @@ const WORKERS = 3;
 const LEASE = { kind: 'lease', leaseMs: 0 } as const;
 const EVERYTHING = { select: { state: 'any', after: 0 }, max: 10_000, maxBytes: Infinity } as const;
 const SET_UP: readonly Change[] = [
-  useStoreFeature(COMMITS),
   { do: 'create-queue', channel: LOCKED, ifMissing: true, settings: { subChannelMarks: [GROUP_SEPARATOR] } },
   { do: 'create-queue', channel: RESULTS, ifMissing: true },
 ];

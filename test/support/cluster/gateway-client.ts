@@ -5,7 +5,6 @@ import { runClockFast } from '../harness/turns.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
-import { BATCH_LOGS, COMMITS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type { Delivery } from '../../../src/core/queue-types.ts';
 import { SessionWriter } from '../../../src/cluster/remote/protocol.ts';
 
@@ -31,7 +30,6 @@ export async function start(options: Partial<MemoryClusterOptions> = {}) {
   const leader = await cluster.join();
   const gateway = await cluster.join('gateway');
   const { broker } = gateway;
-  await broker.change([useStoreFeature(COMMITS), useStoreFeature(BATCH_LOGS)]);
   await broker.change([
     { do: 'create-queue', channel },
     { do: 'create-log', channel: LOG },

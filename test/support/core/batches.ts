@@ -2,7 +2,6 @@ import { NO_PRODUCER, type BatchPage, type NewBatch } from '../../../src/core/ba
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import type { LogSettings } from '../../../src/core/log-types.ts';
 import type { Translator } from '../../../src/core/message.ts';
-import { BATCH_LOGS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type { OwnBroker } from '../../../src/core/own-broker.ts';
 
 export const BATCH_LOG = 'batches' as ChannelName;
@@ -23,7 +22,6 @@ export async function createBatchLog(
   channel = BATCH_LOG,
   settings: Partial<LogSettings> = {},
 ): Promise<void> {
-  await broker.change([useStoreFeature(BATCH_LOGS)]);
   await broker.change([{ do: 'create-log', channel, settings: { batchFormat: 'commas', ...settings } }]);
   broker.registerTranslator('commas', COMMAS);
 }

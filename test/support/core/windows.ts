@@ -2,7 +2,6 @@ import type { BatchLogs } from '../../../src/core/batch-types.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import type { Translator, WindowHooks } from '../../../src/core/message.ts';
 import type { OwnBroker } from '../../../src/core/own-broker.ts';
-import { LOG_WINDOWS, useStoreFeature } from '../../../src/core/ports/store-features.ts';
 import type {
   OffsetRange,
   WindowLeaseRequest,
@@ -46,7 +45,6 @@ export function sharingFormat(rules = RULES): Translator {
 /** Register `sharingFormat` afterwards. */
 export async function createWindow(broker: OwnBroker): Promise<void> {
   for (const log of [WINDOW.channel, DEAD_LOG]) await createBatchLog(broker, log);
-  await broker.change([useStoreFeature(LOG_WINDOWS)]);
   await broker.batches.setWindow({ ...WINDOW, start: 0 });
 }
 

@@ -9,8 +9,8 @@ const STAGING = 'polymq.staging.svc';
 async function setUp() {
   const nats = await startNats();
   onTestFinished(() => nats.stop());
-  return (installation: string, { name = 'polymq', advertisedHost = installation } = {}) =>
-    startKafkaNode({ url: nats.url, partitions: 2, name, installation }, { advertisedHost });
+  return (installation: string, { name = 'polymq' } = {}) =>
+    startKafkaNode({ url: nats.url, partitions: 2, name, installation }, { advertisedHost: installation });
 }
 
 describe.skipIf(natsMissing !== undefined)('a node of another installation', () => {
@@ -24,15 +24,4 @@ describe.skipIf(natsMissing !== undefined)('a node of another installation', () 
     await start('');
     await start(STAGING, { name: 'staging' });
   });
-
-  it.each([PROD, 'kafka.prod.svc'])(
-    'does not join nodes that record no installation and advertise %s, but their successors do',
-    async (advertisedHost) => {
-      const start = await setUp();
-      await start('', { advertisedHost });
-      await expect(start(STAGING)).rejects.toThrow(`it belongs to the installation ${advertisedHost}`);
-      await start(PROD, { advertisedHost });
-      await expect(start(STAGING)).rejects.toThrow(`it belongs to the installation ${PROD}`);
-    },
-  );
 });

@@ -98,6 +98,21 @@ describe.skipIf(natsMissing !== undefined)('a member of a share group in a clust
     await expect.poll(told(await connect(second, 'worker')), PATIENTLY).toEqual(leaders);
   });
 
+  it('is looked for at the other nodes only once the cluster has had one', async () => {
+    const start = () => startKafkaNode({ url: nats.url, name: 'unused' });
+    const [first, second] = [await start(), await start()];
+    await balanced([first, second]);
+    const asking = vi.spyOn(SHARED_LOGS, 'askAll');
+    onTestFinished(() => asking.mockRestore());
+    const wire = await connect(second, 'producer');
+    const brokers = async () => (await wire.call('Metadata', 12, { topics: null })).brokers.length;
+    await expect.poll(brokers, PATIENTLY).toBe(2);
+    expect(asking).not.toHaveBeenCalled();
+
+    await join(first);
+    await expect.poll(() => brokers().then(() => asking.mock.calls.length), PATIENTLY).toBeGreaterThan(0);
+  });
+
   it('keeps its session while its calls wait for a leader, and they take effect afterwards', async () => {
     const node = await startKafkaNode({ url: nats.url, name: 'paused' });
     const { admin, fetch } = await join(node);

@@ -1,12 +1,9 @@
-import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_KAFKA } from '../../../scripts/build-release.ts';
 import type { RunningBroker } from '../../../src/app/start.ts';
 import { ErrorCode } from '../../../src/connectors/kafka/wire/errors.ts';
-import { autoCreate, batchOf, fetchFrom, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
+import { autoCreate, batchOf, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
 import { runCli } from '../../support/broker/cli.ts';
-import { spawnBroker } from '../../support/broker/process.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { runStoreCommand } from '../../support/broker/store-command.ts';
 import { startKafkaNode } from '../../support/cluster/nats-node.ts';
@@ -18,7 +15,6 @@ import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
 import { KafkaAdminApi } from '../../clients/kafka/admin-support.ts';
 
 const SUCCESS = { code: 0, error: '' };
-const release = builtRelease(RELEASE_BEFORE_KAFKA);
 const folder = temporaryFolder();
 const pathOf = (name: string): string => join(folder.path, name);
 afterAll(() => folder.remove());
@@ -94,40 +90,5 @@ describe.skipIf(natsMissing !== undefined)("Kafka's state", () => {
       expect(await stateOf(restored), file).toEqual(state);
       await expectToCarryOn(restored, writer.copy());
     }
-  });
-});
-
-describe.skipIf(release === undefined)('a release without Kafka', () => {
-  const main = join(release ?? '', 'dist/app/main.js');
-
-  it('opens a store that Kafka clients have connected to, and refuses one with a topic', async () => {
-    const connectedTo = await startSingle('upgraded');
-    const early = await wireOf(connectedTo);
-    await early.call('Metadata', 12, { topics: [{ name: 'orders' }], allowAutoTopicCreation: false });
-    await early.call('InitProducerId', 4, { transactionalId: 'writer', transactionTimeoutMs: 60_000 });
-    await connectedTo.stop();
-    const old = await spawnBroker({ folder: pathOf('upgraded'), main });
-    expect(await old.kill('SIGTERM')).toMatchObject({ code: 0 });
-
-    const used = await startSingle('upgraded');
-    const wire = await wireOf(used);
-    await autoCreate(wire, 'orders');
-    await produce(wire, 'orders', batchOf(['kept']));
-    expect(await runCli(used, ['backup', pathOf('upgraded.backup')])).toMatchObject(SUCCESS);
-    await used.stop();
-    await expect(spawnBroker({ folder: pathOf('upgraded'), main })).rejects.toThrow(
-      'has format 4, but this version of Polymq supports formats up to 1',
-    );
-    const imported = spawnSync(process.execPath, [main, 'store', 'import', pathOf('upgraded.backup')], {
-      env: { STORE_PATH: pathOf('downgraded') },
-      encoding: 'utf8',
-    });
-    expect(imported).toMatchObject({
-      status: 1,
-      stderr: expect.stringContaining('Cannot read checkpoint format 4'),
-    });
-    expect((await fetchFrom(await wireOf(await startSingle('upgraded')), 'orders', 0)).values).toEqual([
-      '0:kept',
-    ]);
   });
 });

@@ -2,7 +2,6 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { IndexPages } from '../../../src/core/log/pages/index-pages.ts';
 import type { OwnBroker } from '../../../src/core/own-broker.ts';
-import { featuresInUse, INDEX_PAGES } from '../../../src/core/ports/store-features.ts';
 import { RunSearch } from '../../../src/journal/jetstream/run-search.ts';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
 import { balanced, startForwarded } from '../../support/cluster/test-cluster.ts';
@@ -40,11 +39,7 @@ it.skipIf(natsMissing !== undefined)(
     let cluster = await start();
     onTestFinished(() => cluster.stop(0));
     await cluster.broker.change(LOGS.map((channel) => ({ do: 'create-log', channel })));
-    await append(cluster.broker, 1, 10);
-    await expect
-      .poll(() => featuresInUse(cluster.broker.registry), { timeout: 30_000 })
-      .toContain(INDEX_PAGES);
-    await append(cluster.broker, 11, 40);
+    await append(cluster.broker, 1, 40);
 
     await cluster.third.instance.stop();
     await balanced([cluster.leader]);

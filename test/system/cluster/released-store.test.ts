@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { startPolymq, type RunningBroker } from '../../../src/app/start.ts';
 import { KEYED_KINDS } from '../../../src/connectors/kafka/partitioned/records.ts';
-import { featuresInUse, formatFor } from '../../../src/core/ports/store-features.ts';
+import { featuresInUse, STORE_FEATURES } from '../../../src/core/ports/store-features.ts';
 import { ROUTE_KIND, type RouteRecord } from '../../../src/ops/routes/records.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { SCALE } from '../../support/harness/switches.ts';
@@ -57,9 +57,9 @@ describe.skipIf(natsMissing !== undefined).each(CHOSEN)(
       },
     );
 
-    it('have the format 14 or their own later one, with their records and routes in the partitions', () => {
+    it('have every feature, with their records and routes in the partitions', () => {
       const { registry } = node.broker;
-      expect(formatFor(featuresInUse(registry))).toBe(release.clusterFormat ?? 14);
+      expect(new Set(featuresInUse(registry))).toEqual(new Set(STORE_FEATURES.keys()));
       expect(KEYED_KINDS.filter(({ kind }) => registry.count(kind) > 0)).toEqual([]);
       for (const { value } of registry.list<RouteRecord>(ROUTE_KIND))
         if (value.definition.from === 'sqs.routed')

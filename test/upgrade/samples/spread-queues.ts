@@ -38,7 +38,7 @@ function partitionsOf(portOf: PortOf): Promise<number[]> {
   );
 }
 
-/** AMQP queues in several partitions of a finalized cluster, with one exchange and one dead-letter queue between them. */
+/** AMQP queues in several partitions of a cluster, with one exchange and one dead-letter queue between them. */
 export class SpreadQueuesSample implements Carried {
   readonly name = 'spread AMQP queues';
   partitions: number[] = [];

@@ -36,7 +36,7 @@ const SERVER_COLUMNS: readonly Column<Health['servers'][number]>[] = [
   { title: 'Limit', look: 'number', show: ({ limitBytes }) => formatSize(limitBytes) },
 ];
 
-/** `health` is undefined when the node does not answer, or runs an older release. */
+/** `health` is undefined when the node does not answer. */
 export function ClusterHealth({ health }: { readonly health: Health | undefined }) {
   return (
     <>

@@ -260,7 +260,7 @@ function ReceiverFacts({ of }: { readonly of: Receiver }) {
 }
 
 function Consumers({ resource: { consumers, receivers, stats } }: { readonly resource: ResourceDetail }) {
-  // A node of an earlier release reports only the names.
+  // Only the names are known if the queue's leader has not described its receivers.
   const entries =
     receivers?.map(
       (one) => [one.kind === 'poller' ? 'Poller' : 'Consumer', <ReceiverFacts of={one} />] as const,

@@ -122,8 +122,7 @@ function ProblemItems({ problems, truncated, isComplete }: ProblemList) {
       )}
       {!isComplete && (
         <li>
-          <Icon name="warning" /> A node has not answered, or runs an earlier release. There may be problems
-          that are not shown.
+          <Icon name="warning" /> A node has not answered. There may be problems that are not shown.
         </li>
       )}
     </ul>

@@ -10,7 +10,7 @@ aws: {{ .aws.port }}
 pubsub: {{ .pubsub.port }}
 {{- end }}
 {{- /* Service Bus clients also use AMQP's ports. */}}
-{{- $amqpPorts := or .amqp.enabled (.serviceBus).enabled }}
+{{- $amqpPorts := or .amqp.enabled .serviceBus.enabled }}
 {{- if and $amqpPorts (not $tls.isRequired) }}
 amqp: {{ .amqp.port }}
 {{- end }}
@@ -23,14 +23,14 @@ amqp-management: {{ .amqpManagement.port }}
 {{- if and .amqp.enabled .amqpWebSocket.enabled }}
 amqp-websocket: {{ .amqpWebSocket.port }}
 {{- end }}
-{{- if and .amqp.enabled (.stomp).enabled }}
+{{- if and .amqp.enabled .stomp.enabled }}
 {{- if not $tls.isRequired }}
 stomp: {{ .stomp.port }}
 {{- end }}
 {{- if $tls.isOn }}
 stomp-tls: {{ .stomp.tlsPort }}
 {{- end }}
-{{- if (.stompWebSocket).enabled }}
+{{- if .stompWebSocket.enabled }}
 stomp-websocket: {{ .stompWebSocket.port }}
 {{- end }}
 {{- end }}
@@ -42,13 +42,13 @@ kafka: {{ .port }}
 kafka-tls: {{ .tlsPort }}
 {{- end }}
 {{- end }}
-{{- if and (.kafka).enabled (.schemaRegistry).enabled }}
+{{- if and .kafka.enabled .schemaRegistry.enabled }}
 schema-registry: {{ .schemaRegistry.port }}
 {{- end }}
-{{- if (.serviceBus).enabled }}
+{{- if .serviceBus.enabled }}
 service-bus: {{ .serviceBus.port }}
 {{- end }}
-{{- if (.mqtt).enabled }}
+{{- if .mqtt.enabled }}
 {{- if not $tls.isRequired }}
 mqtt: {{ .mqtt.port }}
 {{- end }}

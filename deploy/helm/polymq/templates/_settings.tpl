@@ -35,41 +35,30 @@ CONNECTORS_AMQP_MANAGEMENT_ENABLE: { key: connectors.amqp.managementEnable, from
 CONNECTORS_AMQP_MANAGEMENT_PORT: { key: connectors.amqp.managementPort, from: listeners.amqpManagement.port, value: {{ .amqpManagement.port }} }
 CONNECTORS_AMQP_WEB_SOCKET_ENABLE: { key: connectors.amqp.webSocketEnable, from: listeners.amqpWebSocket.enabled, value: {{ .amqpWebSocket.enabled }} }
 CONNECTORS_AMQP_WEB_SOCKET_PORT: { key: connectors.amqp.webSocketPort, from: listeners.amqpWebSocket.port, value: {{ .amqpWebSocket.port }} }
-{{- /* `helm upgrade --reuse-values` from an older chart leaves the values of newer protocols out. */}}
-{{- with .kafka }}
-CONNECTORS_KAFKA_ENABLE: { key: connectors.kafka.enable, from: listeners.kafka.enabled, value: {{ .enabled }} }
-CONNECTORS_KAFKA_PORT: { key: connectors.kafka.port, from: listeners.kafka.port, value: {{ .port }} }
-CONNECTORS_KAFKA_TLS_PORT: { key: connectors.kafka.tlsPort, from: listeners.kafka.tlsPort, value: {{ .tlsPort }} }
+CONNECTORS_KAFKA_ENABLE: { key: connectors.kafka.enable, from: listeners.kafka.enabled, value: {{ .kafka.enabled }} }
+CONNECTORS_KAFKA_PORT: { key: connectors.kafka.port, from: listeners.kafka.port, value: {{ .kafka.port }} }
+CONNECTORS_KAFKA_TLS_PORT: { key: connectors.kafka.tlsPort, from: listeners.kafka.tlsPort, value: {{ .kafka.tlsPort }} }
 CONNECTORS_KAFKA_ADVERTISED_HOST:
   key: connectors.kafka.advertisedHost
   from: listeners.kafka.advertisedHost
-  value: {{ .advertisedHost | default (include "polymq.host" $) | quote }}
+  value: {{ .kafka.advertisedHost | default (include "polymq.host" $) | quote }}
 {{- if (include "polymq.exposedPorts" $ | fromYaml).kafka }}
 CONNECTORS_KAFKA_LISTENERS: { key: connectors.kafka.listeners, from: expose.kafka, value: {{ include "polymq.kafkaListeners" $ | quote }} }
 {{- end }}
-{{- end }}
-{{- if (.schemaRegistry).enabled }}
+{{- if .schemaRegistry.enabled }}
 CONNECTORS_KAFKA_SCHEMA_REGISTRY_PORT: { key: connectors.kafka.schemaRegistryPort, from: listeners.schemaRegistry.port, value: {{ .schemaRegistry.port }} }
 {{- end }}
-{{- with .stomp }}
-CONNECTORS_STOMP_ENABLE: { key: connectors.stomp.enable, from: listeners.stomp.enabled, value: {{ .enabled }} }
-CONNECTORS_STOMP_PORT: { key: connectors.stomp.port, from: listeners.stomp.port, value: {{ .port }} }
-CONNECTORS_STOMP_TLS_PORT: { key: connectors.stomp.tlsPort, from: listeners.stomp.tlsPort, value: {{ .tlsPort }} }
-{{- end }}
-CONNECTORS_STOMP_WEB_SOCKET_ENABLE: { key: connectors.stomp.webSocketEnable, from: listeners.stompWebSocket.enabled, value: {{ (.stompWebSocket).enabled | default false }} }
-{{- with .stompWebSocket }}
-CONNECTORS_STOMP_WEB_SOCKET_PORT: { key: connectors.stomp.webSocketPort, from: listeners.stompWebSocket.port, value: {{ .port }} }
-{{- end }}
-{{- with .serviceBus }}
-CONNECTORS_SERVICE_BUS_ENABLE: { key: connectors.serviceBus.enable, from: listeners.serviceBus.enabled, value: {{ .enabled }} }
-CONNECTORS_SERVICE_BUS_PORT: { key: connectors.serviceBus.port, from: listeners.serviceBus.port, value: {{ .port }} }
-{{- end }}
-{{- with .mqtt }}
-CONNECTORS_MQTT_ENABLE: { key: connectors.mqtt.enable, from: listeners.mqtt.enabled, value: {{ .enabled }} }
-CONNECTORS_MQTT_PORT: { key: connectors.mqtt.port, from: listeners.mqtt.port, value: {{ .port }} }
-CONNECTORS_MQTT_TLS_PORT: { key: connectors.mqtt.tlsPort, from: listeners.mqtt.tlsPort, value: {{ .tlsPort }} }
-CONNECTORS_MQTT_WS_PORT: { key: connectors.mqtt.wsPort, from: listeners.mqtt.wsPort, value: {{ .wsPort }} }
-{{- end }}
+CONNECTORS_STOMP_ENABLE: { key: connectors.stomp.enable, from: listeners.stomp.enabled, value: {{ .stomp.enabled }} }
+CONNECTORS_STOMP_PORT: { key: connectors.stomp.port, from: listeners.stomp.port, value: {{ .stomp.port }} }
+CONNECTORS_STOMP_TLS_PORT: { key: connectors.stomp.tlsPort, from: listeners.stomp.tlsPort, value: {{ .stomp.tlsPort }} }
+CONNECTORS_STOMP_WEB_SOCKET_ENABLE: { key: connectors.stomp.webSocketEnable, from: listeners.stompWebSocket.enabled, value: {{ .stompWebSocket.enabled }} }
+CONNECTORS_STOMP_WEB_SOCKET_PORT: { key: connectors.stomp.webSocketPort, from: listeners.stompWebSocket.port, value: {{ .stompWebSocket.port }} }
+CONNECTORS_SERVICE_BUS_ENABLE: { key: connectors.serviceBus.enable, from: listeners.serviceBus.enabled, value: {{ .serviceBus.enabled }} }
+CONNECTORS_SERVICE_BUS_PORT: { key: connectors.serviceBus.port, from: listeners.serviceBus.port, value: {{ .serviceBus.port }} }
+CONNECTORS_MQTT_ENABLE: { key: connectors.mqtt.enable, from: listeners.mqtt.enabled, value: {{ .mqtt.enabled }} }
+CONNECTORS_MQTT_PORT: { key: connectors.mqtt.port, from: listeners.mqtt.port, value: {{ .mqtt.port }} }
+CONNECTORS_MQTT_TLS_PORT: { key: connectors.mqtt.tlsPort, from: listeners.mqtt.tlsPort, value: {{ .mqtt.tlsPort }} }
+CONNECTORS_MQTT_WS_PORT: { key: connectors.mqtt.wsPort, from: listeners.mqtt.wsPort, value: {{ .mqtt.wsPort }} }
 GRPC_ENABLE: { key: grpc.enable, from: listeners.grpc.enabled, value: {{ .grpc.enabled }} }
 GRPC_PORT: { key: grpc.port, from: listeners.grpc.port, value: {{ .grpc.port }} }
 REST_ENABLE: { key: rest.enable, from: listeners.rest.enabled, value: {{ .rest.enabled }} }

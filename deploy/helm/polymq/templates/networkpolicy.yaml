@@ -1,4 +1,4 @@
-{{- if (.Values.networkPolicy).enabled }}
+{{- if .Values.networkPolicy.enabled }}
 {{- $ports := include "polymq.ports" . | fromYaml }}
 {{- $sameNamespace := list (dict "podSelector" dict) }}
 {{- $clientPorts := values (omit $ports "api") }}

@@ -1,4 +1,4 @@
-{{- if (.Values.prometheusRule).enabled }}
+{{- if .Values.prometheusRule.enabled }}
 {{- $name := include "polymq.fullname" . }}
 {{- /* Each release has its own rules, so they must see only the series of its ServiceMonitor. */}}
 {{- $own := printf "namespace=%q, job=%q" .Release.Namespace $name }}

@@ -45,7 +45,7 @@
   {{- $name := include "polymq.fullname" . }}
   {{- $host := include "polymq.host" . }}
   {{- $hosts := list $host $name (print $name "." .Release.Namespace) (print $host ".cluster.local") "localhost" "127.0.0.1" "::1" }}
-  {{- $hosts = concat $hosts (.Values.secure.hosts | default list) (list (.Values.listeners.kafka).advertisedHost ((.Values.expose).kafka).host) | compact | uniq }}
+  {{- $hosts = concat $hosts (.Values.secure.hosts | default list) (list .Values.listeners.kafka.advertisedHost (.Values.expose.kafka).host) | compact | uniq }}
   {{- $old := ($installed.tls.metadata).annotations | default dict }}
   {{- $data := $installed.tls.data }}
   {{- $renewAt := get $old "polymq.io/renew-at" | int64 }}

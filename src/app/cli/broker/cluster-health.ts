@@ -11,10 +11,8 @@ function formatMib(bytes: number | undefined): string {
   return bytes === undefined ? 'unknown' : `${Math.round(bytes / MIB)} MiB`;
 }
 
-/** The NATS servers, the answer and its reasons. An older broker sends no `health`. */
-export function formatHealth(health: ClusterHealth | undefined): string {
-  if (health === undefined)
-    return `\n${QUESTION} unknown\n- This broker's release does not report it. Upgrade the broker, and until then wait for /ready on each node\n`;
+/** The NATS servers, the answer and its reasons. */
+export function formatHealth(health: ClusterHealth): string {
   const servers = table(health.servers, [
     { heading: 'NATS SERVER', value: ({ name }) => name },
     { heading: 'STATE', value: ({ state }) => state },
@@ -37,9 +35,9 @@ export function formatHealth(health: ClusterHealth | undefined): string {
 }
 
 /** Ends the command with the exit code of the answer, unless that is yes. */
-export function requireYes(health: ClusterHealth | undefined): void {
-  if (health?.canLoseHost === 'yes') return;
-  throw new CommandFailure(health?.canLoseHost === 'no' ? EXIT.failed : EXIT_UNKNOWN, []);
+export function requireYes(health: ClusterHealth): void {
+  if (health.canLoseHost === 'yes') return;
+  throw new CommandFailure(health.canLoseHost === 'no' ? EXIT.failed : EXIT_UNKNOWN, []);
 }
 
 /** A node that gives no answer has not said no. */

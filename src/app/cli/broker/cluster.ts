@@ -4,7 +4,6 @@ import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/output.ts';
 import { fieldsOf, responses } from '../client/response-fields.ts';
 import { table } from '../terminal/table.ts';
-import { addFinalize, formatForwarded, formatPendingUpgrade } from './cluster-finalize.ts';
 import { asUnknown, formatHealth, requireYes } from './cluster-health.ts';
 
 const status = v.object(
@@ -18,7 +17,6 @@ const status = v.object(
     'partitions',
     'health',
     'withoutWork',
-    'pendingUpgrade',
     'skippedDeclarations',
   ),
 );
@@ -64,6 +62,12 @@ To spread the existing queues too, export the store and import it into a new clu
 `;
 }
 
+/** `counts` names each node that forwards connections, with their number. */
+function formatForwarded(counts: readonly string[]): string {
+  if (counts.length === 0) return '';
+  return `\nConnections that are forwarded to the controller's leader, and close when it changes: ${counts.join(', ')}\n`;
+}
+
 function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): void {
   const { node, leaseLeftMs } = found;
   terminal.out(
@@ -88,7 +92,6 @@ function printStatus(found: v.InferOutput<typeof status>, terminal: Terminal): v
   if (found.channel !== undefined)
     terminal.out(`${found.channel.name} is in partition ${found.channel.partition}\n`);
   terminal.out(formatWithoutWork(found.withoutWork));
-  terminal.out(formatPendingUpgrade(found.pendingUpgrade));
   const forwarded = found.members.flatMap(({ id, forwardedConnections: count }) =>
     count === undefined ? [] : `${id.slice(0, SHORT_ID)} (${count})`,
   );
@@ -121,5 +124,4 @@ export function clusterCommand(program: Command, terminal: Terminal): void {
       else printStatus(found, terminal);
       if (check === true) requireYes(found.health);
     });
-  addFinalize(group, terminal);
 }

@@ -5,8 +5,7 @@ import { ProblemList } from '../../../ops/api/responses/resources.ts';
 import { addApi, ApiClient, withQuery } from '../client/api-client.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 
-const INCOMPLETE =
-  'A node has not answered, or runs an earlier release, so there may be problems that are not shown.';
+const INCOMPLETE = 'A node has not answered, so there may be problems that are not shown.';
 
 /** `polymq problems`, which prints what is wrong and what to do. Its exit code says whether anything is. */
 export function problemsCommand(program: Command, terminal: Terminal): void {

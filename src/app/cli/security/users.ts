@@ -105,7 +105,7 @@ async function removeUser(
   return { deliveries, text: removalText(name, deliveries) };
 }
 
-/** The removal has succeeded even if this fails, as it does with an older broker or for callers who removed themselves. */
+/** The removal has succeeded even if this fails, as it does for callers who removed themselves. */
 async function readDeliveries(command: Command, name: string, terminal: Terminal): Promise<Deliveries> {
   try {
     return (await new ApiClient(command).get(responses.UserDeliveries, `users/${inPath(name)}/deliveries`))

@@ -1,5 +1,5 @@
 import * as v from 'valibot';
-import { ApiRefusal, type ApiClient } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 import { fieldsOf, responses } from '../client/response-fields.ts';
 import { oneLine } from '../../../base/terminal-text.ts';
@@ -72,15 +72,9 @@ export async function printFound(
     return;
   }
   const answer = await search(api, text, options);
-  warn(terminal, (answer ?? journey)?.warnings ?? []);
+  warn(terminal, answer.warnings);
   const noEvents = `There are no events for the message ${text ?? ''}`;
-  if (answer?.messages === undefined) {
-    const tooOld = 'The broker runs an older version, which cannot search its trace.';
-    throw mayBeId
-      ? new CommandFailure(EXIT.empty, [`${noEvents}.`, tooOld])
-      : new CommandFailure(EXIT.failed, [tooOld]);
-  }
-  const { messages, events, truncated } = answer;
+  const { messages = [], events, truncated } = answer;
   const [first] = messages;
   if (first === undefined)
     throw new CommandFailure(EXIT.empty, [
@@ -96,23 +90,17 @@ export async function printFound(
 }
 
 /** Undefined, or without `messages`, if the broker is too old to search. */
-async function search(
+function search(
   api: ApiClient,
   text: string | undefined,
   { field = {}, attribute = {}, problems, channel, lines }: SearchOptions,
-): Promise<Answer | undefined> {
+): Promise<Answer> {
   const query = new URLSearchParams();
   for (const [name, value] of Object.entries({ text, problems, channel, max: lines }))
     if (value !== undefined) query.set(name, String(value));
   for (const [parameter, pairs] of Object.entries({ field, attribute }))
     for (const [name, value] of Object.entries(pairs)) query.append(parameter, `${name}=${value}`);
-  try {
-    return await api.get(traceAnswer, `trace?${query.toString()}`);
-  } catch (error) {
-    if (error instanceof ApiRefusal && error.message.includes('Give either messageId or channel.'))
-      return undefined;
-    throw error;
-  }
+  return api.get(traceAnswer, `trace?${query.toString()}`);
 }
 
 function headingOf({ preview }: Found): string {

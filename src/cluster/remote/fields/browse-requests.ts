@@ -2,7 +2,7 @@
 import type { BrowseRequest, Replacement, TakeOrder, TakeRequest } from '../../../core/browse-types.ts';
 import type { PeekOptions, PurgeScope } from '../../../core/queue-types.ts';
 import type { InspectRequest } from '../../../core/waiting-types.ts';
-import { SENT, sentSince, type FieldTable } from './table.ts';
+import { SENT, type FieldTable } from './table.ts';
 
 export const PEEK_OPTIONS = {
   state: SENT,
@@ -47,7 +47,7 @@ export const TAKE_ORDER = {
   replacement: SENT,
   priority: SENT,
   limit: SENT,
-  isPriorityGiven: sentSince('0.8.0', 'It takes a priority of 0 for none'),
+  isPriorityGiven: SENT,
 } satisfies FieldTable<TakeOrder>;
 
 export const REPLACEMENT = {

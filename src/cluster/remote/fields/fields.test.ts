@@ -4,6 +4,7 @@ import { expect, it } from 'vitest';
 import { FIELD_CASES, SAMPLES, TABLES } from '../../../../test/support/cluster/crossing/cases.ts';
 import { THIS_BUILD } from '../../../../test/support/cluster/crossing/link.ts';
 import { announces, withFeatures } from '../../features.ts';
+import { SENT, sentFields, sentSince, sentWith } from './table.ts';
 
 it('every table has samples, with a value for each of its fields', () => {
   const declared = readdirSync(import.meta.dirname)
@@ -15,6 +16,12 @@ it('every table has samples, with a value for each of its fields', () => {
   expect(new Set(SAMPLES.map(([table]) => table))).toEqual(new Set(declared));
   for (const [table, { values }] of SAMPLES)
     expect(Object.keys(values).sort(), table).toEqual(Object.keys(TABLES[table] ?? {}).sort());
+});
+
+it('a plain value has a new field only if that is given and needs no feature', () => {
+  const isNew = sentSince('0.9.0', 'Nothing');
+  const table = { old: SENT, given: isNew, absent: isNew, guarded: sentWith('news', '0.9.0') };
+  expect(sentFields(table, { given: 1, guarded: 2 })).toStrictEqual({ old: undefined, given: 1 });
 });
 
 it('a node announces every feature that a field needs', () => {

@@ -2,7 +2,7 @@
 import type { BatchReadRequest, BatchWaitRequest } from '../../../core/batch-types.ts';
 import type { AppendOptions, LogReadRequest, SubscribeRequest } from '../../../core/log-types.ts';
 import type { WindowLeaseRequest, WindowSettleRequest } from '../../../core/window-types.ts';
-import { local, SENT, sentSince, type FieldTable } from './table.ts';
+import { local, SENT, type FieldTable } from './table.ts';
 
 export const APPEND_OPTIONS = {
   createMissing: SENT,
@@ -59,7 +59,7 @@ export const WINDOW_LEASE_REQUEST = {
   atLeastOne: SENT,
   connection: SENT,
   call: SENT,
-  fetch: sentSince('0.8.0', 'It ends all leases of a holder together: see `windowRequestWithFlags`'),
+  fetch: SENT,
 } satisfies FieldTable<WindowLeaseRequest>;
 
 export const WINDOW_SETTLE_REQUEST = {

@@ -13,11 +13,11 @@ import type {
   Transfer,
 } from '../../../core/queue-types.ts';
 import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.ts';
-import { local, SENT, sentAs, sentSince, type FieldTable } from './table.ts';
+import { local, SENT, SENT_IF_GIVEN, sentAs, type FieldTable } from './table.ts';
 
 const LEASE_END = {
-  cause: sentSince('0.8.0', 'It reads the flags `uncounted` and `wasInterrupted`, which are sent too'),
-  counting: sentSince('0.8.0', 'As for `cause`'),
+  cause: SENT_IF_GIVEN,
+  counting: SENT_IF_GIVEN,
 };
 
 export const OUTGOING_MESSAGE = {
@@ -118,10 +118,7 @@ export const CONSUME_REQUEST = {
   selectorSource: SENT,
   place: SENT,
   early: sentAs('keepsEntries'),
-  isAckedOnArrival: sentSince(
-    '0.8.0',
-    'It takes the consumer for one that holds leases when it applies a length limit',
-  ),
+  isAckedOnArrival: SENT_IF_GIVEN,
   groupBatches: local("Its connector forwards such requests to the queue's leader"),
   selector: local('A queue on another node refuses it, and takes `selectorSource`'),
   pendingCredit: local('The leader has its own, for the credit that it holds back'),
@@ -154,7 +151,7 @@ export const SETTLEMENT = {
   leaseMs: SENT,
   channel: SENT,
   ...LEASE_END,
-  priorities: sentSince('0.8.0', 'A moved message keeps the priority that it had in its queue'),
+  priorities: SENT,
 } satisfies FieldTable<Settlement>;
 
 export const COMMIT = {
@@ -214,7 +211,7 @@ export const CLAIM = {
   leased: SENT,
   settled: SENT,
   locks: SENT,
-  underLocks: sentSince('0.8.0', 'A delivery whose answer was lost stays in flight until its lock ends'),
+  underLocks: SENT,
   entries: SENT,
   // The attachment sets it.
   received: SENT,

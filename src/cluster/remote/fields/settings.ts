@@ -2,14 +2,13 @@
 // previous release ignores a new one, so that needs a store feature if ignoring it would lose or reorder messages.
 import type { LogSettings } from '../../../core/log-types.ts';
 import type { GroupKeySettings } from '../../../core/message.ts';
-import { BATCH_LOGS, GROUP_KEYS } from '../../../core/ports/store-features.ts';
 import type {
   BackoffSettings,
   DeadLetterSettings,
   OrderingSettings,
   QueueSettings,
 } from '../../../core/queue-types.ts';
-import { SENT, sentWith, type FieldTable } from './table.ts';
+import { SENT, type FieldTable } from './table.ts';
 
 export const QUEUE_SETTINGS = {
   durable: SENT,
@@ -33,7 +32,7 @@ export const QUEUE_SETTINGS = {
   dedupWindowMs: SENT,
   subChannelMarks: SENT,
   subChannels: SENT,
-  groupKey: sentWith(GROUP_KEYS, '0.7.0'),
+  groupKey: SENT,
 } satisfies FieldTable<QueueSettings>;
 
 export const ORDERING_SETTINGS = {
@@ -69,5 +68,5 @@ export const LOG_SETTINGS = {
   retentionBytes: SENT,
   inherited: SENT,
   partOf: SENT,
-  batchFormat: sentWith(BATCH_LOGS, '0.7.0'),
+  batchFormat: SENT,
 } satisfies FieldTable<LogSettings>;

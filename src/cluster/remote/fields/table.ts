@@ -6,6 +6,8 @@ export interface Sent {
   readonly since: Release;
   /** Its name on the wire, if that is another. */
   readonly as?: string;
+  /** A plain value lacks the field's name if it has no value. */
+  readonly isOmitted?: true;
   /** The feature that the other node, or the store, must have before the field is used. */
   readonly feature?: string;
   /** For a new field without a feature: what a node of the previous release does, which ignores it. */
@@ -27,6 +29,9 @@ export type FieldTable<T> = Readonly<Record<KeysOf<T>, Field>>;
 
 /** A field that the previous release sends and reads too. */
 export const SENT = { is: 'sent', since: PREVIOUS_RELEASE } as const;
+
+/** Like `SENT`, for a field whose name the previous release leaves out of a plain value if it has no value. */
+export const SENT_IF_GIVEN = { ...SENT, isOmitted: true } as const;
 
 export function sentAs<const Name extends string>(as: Name): Sent & { readonly as: Name } {
   return { ...SENT, as };
@@ -68,7 +73,8 @@ export function sentFields<Table extends Readonly<Record<string, Field>>, T exte
   for (const [key, field] of Object.entries(table)) {
     if (field.is === 'local' || field.feature !== undefined) continue;
     const given = (value as Record<string, unknown>)[key];
-    if (given !== undefined || field.since === PREVIOUS_RELEASE) plain[field.as ?? key] = given;
+    if (given !== undefined || (field.since === PREVIOUS_RELEASE && field.isOmitted !== true))
+      plain[field.as ?? key] = given;
   }
   return plain as SentFields<Table, T>;
 }

@@ -40,7 +40,7 @@ export type Handlers = {
 
 export const NODE_CALLS = declareService<NodeCall>({
   name: 'amqp.nodes',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'node',
   request: json(),
   answer: json(),
@@ -55,7 +55,7 @@ export type ControllerCall =
 
 export const CONTROLLER_CALLS = declareService<Call<ControllerCall, undefined>>({
   name: 'amqp.nodes',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: json(),
   answer: NOTHING,

@@ -8,7 +8,7 @@ import { MIGRATION_LIMITS } from './limits.ts';
 const name = v.pipe(v.string(), v.maxBytes(255));
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const QUEUE = { vhost: name, name };
-const vhosts = v.optional(v.array(name));
+const vhosts = v.array(name);
 /** `source` tells one RabbitMQ cluster from another. */
 const MOVE = { ...QUEUE, source: name };
 
@@ -115,11 +115,11 @@ export interface Answers {
   readonly plan: Readonly<
     Record<'conflicts' | 'skipped' | 'differences' | 'existing' | 'users', readonly string[]>
   > & {
-    /** What a later run adds. Older brokers send neither this nor `migrated`. */
-    readonly additions?: readonly string[];
-    readonly migrated?: readonly MigratedUser[];
-    /** The broker as the import would leave it, and `conflicts` by their kind. Older brokers do not send it. */
-    readonly comparison?: {
+    /** What a later run adds. */
+    readonly additions: readonly string[];
+    readonly migrated: readonly MigratedUser[];
+    /** The broker as the import would leave it, and `conflicts` by their kind. */
+    readonly comparison: {
       readonly estate: Estate;
       readonly facts: BrokerFacts;
       readonly refused: readonly Refusal[];

@@ -6,7 +6,6 @@ import type { QueueSettings } from '../../../core/queue-types.ts';
 import { DEFAULT_QUEUE_SETTINGS } from '../../../core/queue-types.ts';
 import type { Change } from '../../../core/registry/types.ts';
 import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
-import { featuresInUse, GROUP_KEYS, useStoreFeature } from '../../../core/ports/store-features.ts';
 import { isAtLeastOnce, queueSettings, streamSettings } from '../mapping/queue-arguments.ts';
 import { AMQP_POINTS } from '../strict-points.ts';
 import { decodeString, type FieldTable } from '../wire/field-table.ts';
@@ -98,7 +97,6 @@ export function creationOf(
     ...(queue.owner !== undefined && { owner: queue.owner }),
   };
   return [
-    ...groupsFeature(broker, settings.groupKey !== undefined),
     { do: 'create-queue', channel, settings, ifMissing: true, ...place },
     ...ownerChange(broker, queue),
   ];
@@ -135,15 +133,7 @@ export function updateOf(broker: BrokerView, vhost: Vhost, queue: Queue): readon
   if (type === 'stream')
     return [{ do: 'update-log', channel, settings: logSettingsOf(vhost.name, name, effective) }];
   const settings = settingsOf(vhost, queue);
-  return [
-    ...groupsFeature(broker, settings.groupKey !== undefined),
-    { do: 'update-queue', channel, settings },
-  ];
-}
-
-/** The change that must precede the first use of message groups. */
-export function groupsFeature({ registry }: BrokerView, isNeeded: boolean): readonly Change[] {
-  return isNeeded && !featuresInUse(registry).includes(GROUP_KEYS) ? [useStoreFeature(GROUP_KEYS)] : [];
+  return [{ do: 'update-queue', channel, settings }];
 }
 
 /**

@@ -4,7 +4,7 @@ import { StepLimitError } from '../../../base/step-budget.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import type { Change, RegistryEntry } from '../../../core/registry/types.ts';
 import type { IgnoredSettings } from '../mapping/ignored-settings.ts';
-import { groupsFeature, updateOf } from './channel-settings.ts';
+import { updateOf } from './channel-settings.ts';
 import { policyLock } from './lock-names.ts';
 import { NameLocks, type Locks } from './name-locks.ts';
 import type { Policy, PolicySide } from './policy-set.ts';
@@ -80,9 +80,6 @@ export class Policies {
 
   async put(vhost: Vhost, side: PolicySide, policy: Policy): Promise<void> {
     if (vhost.policies.get(side, policy.name)?.pattern !== policy.pattern) requireAffordable(vhost, policy);
-    // A node of an earlier release would create the policy's future queues without groups.
-    const feature = groupsFeature(this.#options.broker, 'group-mode' in policy.definition);
-    if (feature.length > 0) await this.#options.broker.change(feature);
     const [kind, key] = [KINDS[side], resourceKey(vhost.name, policy.name)];
     const value = policyRecord(vhost.name, policy);
     await this.#change(vhost, { do: 'put', kind, key, value }, { side, name: policy.name, policy });

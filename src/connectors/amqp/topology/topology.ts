@@ -4,9 +4,7 @@ import { BrokerError } from '../../../core/errors.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import { IgnoredSettings } from '../mapping/ignored-settings.ts';
 import type { QueueChannelMapping } from '../mapping/queue-channel.ts';
-import { MODULUS_HASH, useStoreFeature } from '../../../core/ports/store-features.ts';
 import type { StrictMode } from '../../../core/strict/strict-mode.ts';
-import { routingTypeOf } from '../model/types.ts';
 import type { RabbitMqRules } from '../rabbitmq-versions.ts';
 import { hasRoute } from '../../../core/queue-state.ts';
 import { creationOf, deletionOf, isDurable, updateOf } from './channel-settings.ts';
@@ -324,8 +322,6 @@ export class Topology {
       const awaited = isRestored ? [] : (this.#parts.awaitedBindings?.(vhost, exchange) ?? []);
       const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
       if (record.length > 0) {
-        if (routingTypeOf(exchange) === 'x-modulus-hash')
-          await this.#broker.change([useStoreFeature(MODULUS_HASH)]);
         await this.#broker.change([
           ...record,
           ...(internalSubscriptions?.changesFor(vhost, exchange) ?? []),

@@ -26,7 +26,6 @@ import type { Input } from '../shared/calls/input.ts';
 import type { Call, ServiceOperation } from '../shared/calls/operation.ts';
 import { isOwnChange } from '../../../core/access/own-authority.ts';
 import { withMethods } from '../../kit/access/with-methods.ts';
-import { STORE_FEATURE_KIND } from '../../../core/ports/store-features.ts';
 import type { AwsContext } from '../shared/context.ts';
 import { inProcessCall, runAuthorized } from '../shared/calls/in-process-call.ts';
 
@@ -46,9 +45,7 @@ export function callAsDeclared<C extends AwsContext, T extends Call<C>>(
     // Access to an archive's log has been checked on its bus.
     logStats: (channel) => own.broker.logStats(channel),
     async change(changes) {
-      const wanted = changes.filter(
-        (one) => !isOwnChange(one) && !('kind' in one && one.kind === STORE_FEATURE_KIND),
-      );
+      const wanted = changes.filter((one) => !isOwnChange(one));
       requireDeclared(own.broker.registry, requireNeeds(client, access.needs, asked), wanted);
       const versions = await own.broker.change(changes);
       for (const one of wanted) if ('key' in one) client.noteChange(name, one.key);

@@ -8,7 +8,7 @@ export type Replay = RegistryEntry<ReplayRecord>;
 /** Adds to a replay the progress that its archive's leader has. */
 export const REPLAY_PROGRESS = declareService<Call<Replay, Replay>>({
   name: 'aws-replay-progress',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: json(),
   answer: json(),
@@ -17,7 +17,7 @@ export const REPLAY_PROGRESS = declareService<Call<Replay, Replay>>({
 /** Reserves the next request to the API destination with this key. The answer is the wait in ms. */
 export const DESTINATION_TURN = declareService<Call<string, number>>({
   name: 'aws-destination-turn',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: TEXT,
   answer: json(),

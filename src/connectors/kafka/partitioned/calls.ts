@@ -72,7 +72,7 @@ const RESULT_OR_REFUSAL: AnswerCodec<unknown> = {
 /** Runs one of the `PartitionOperations`. Requests and results are data that `structuredClone` can copy. */
 export const COORDINATORS = declareService<Call<PartitionCall>>({
   name: 'kafka.coordinators',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: cloneCodec(),
   answer: RESULT_OR_REFUSAL,

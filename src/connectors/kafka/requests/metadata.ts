@@ -36,7 +36,7 @@ export const metadata: Handler<'Metadata'> = {
     const { client, shared, connection, version } = call;
     const { brokers, shares } = shared;
     let view = brokers.viewOf(connection);
-    if (view.brokers.length > 1 && asked?.length !== 0 && shares.isInUse)
+    if (view.brokers.length > 1 && asked?.length !== 0 && shares.mayHaveSessions)
       view = brokers.viewOf(connection, await shares.finder.find(connection));
     const creations =
       allowAutoTopicCreation && shared.config.autoCreateTopicsEnable ? { left: CREATIONS_MAX } : undefined;

@@ -60,10 +60,12 @@ export async function withShareOffsets(
   return { ...group, offsets };
 }
 
-export function shareGroupsIn(registry: RegistryView): GroupStats[] {
-  return registry
-    .list<GroupRecord>(GROUP_KIND)
-    .flatMap(({ key, value }) => (value.type === 'share' ? readGroupStats(registry, key) : []));
+export function shareGroupsIn(registry: RegistryView, onlyId: string | undefined): GroupStats[] {
+  const entries =
+    onlyId === undefined
+      ? registry.list<GroupRecord>(GROUP_KIND)
+      : [registry.get<GroupRecord>(GROUP_KIND, onlyId) ?? []].flat();
+  return entries.flatMap(({ key, value }) => (value.type === 'share' ? readGroupStats(registry, key) : []));
 }
 
 /** The topics of a classic group that has not committed yet. */

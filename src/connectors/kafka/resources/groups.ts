@@ -140,17 +140,20 @@ async function inspectGroup(
 }
 
 async function fetchGroups(
-  { partitioned, shares }: Shared,
+  { partitioned }: Shared,
   broker: Broker,
   query: ReaderQuery,
 ): ReturnType<ReaderOperations['fetch']> {
   const { registry } = broker;
   const remote = await partitioned?.storedGroups(query);
-  if (remote === undefined && !shares.isInUse) return undefined;
   const byId = new Map(remote?.map((group) => [group.id, group]));
-  const wanted = (remote ?? shareGroupsIn(registry)).filter(
-    ({ id, record }) => record.type === 'share' && id === (query.id ?? id) && query.isForCount !== true,
-  );
+  const wanted =
+    query.isForCount === true
+      ? []
+      : (remote ?? shareGroupsIn(registry, query.id)).filter(
+          ({ id, record }) => record.type === 'share' && id === (query.id ?? id),
+        );
+  if (remote === undefined && wanted.length === 0) return undefined;
   await mapInSlices(wanted, async (group) =>
     byId.set(group.id, await withShareOffsets(broker, group, query.source)),
   );

@@ -42,7 +42,7 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
   const groups = (coordinated ?? [broker.registry]).flatMap((registry) =>
     storedGroupIds(registry).map((group) => ({ group, registry })),
   );
-  const sharing = (coordinated ?? [broker.registry]).flatMap(shareGroupsIn);
+  const sharing = (coordinated ?? [broker.registry]).flatMap((one) => shareGroupsIn(one, undefined));
   const shared = new Map<string, GroupStats | undefined>(sharing.map(({ id }) => [id, undefined]));
   const asking = mapInSlices(sharing, async (group) =>
     shared.set(group.id, await withShareOffsets(broker, group).catch(() => undefined)),

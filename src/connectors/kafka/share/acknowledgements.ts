@@ -79,7 +79,7 @@ export function acknowledge(
       if (settlements.length === 0) return { topicId, partitionIndex };
       const settle = (): Promise<WindowRefusal | undefined> =>
         deadline.limit(client.broker.batches.settle({ channel, window, holder, settlements }));
-      const refusal = shared.shares.isInUse ? await shared.faults.acknowledge(channel, settle) : 'no-window';
+      const refusal = await shared.faults.acknowledge(channel, settle);
       if (refusal !== undefined) throw refusalOf(refusal);
       await shared.traces.reports.settled(channel);
       return { topicId, partitionIndex };

@@ -233,14 +233,14 @@ export class Acquisition {
 
   /** Only a group's first fetch of a partition needs the coordinator. */
   async #openWindows(): Promise<void> {
-    const { shares, groups } = this.#call.shared;
+    const { groups } = this.#call.shared;
     const missing = (): Source[] => this.#started.filter(({ place }) => place.log === undefined);
     let failure: unknown;
     await this.#probe(missing());
     // A request for no records does not decide where the group starts.
     if (!this.#wantsRecords) return;
     const partitions = missing().map(({ topic, place: { partition } }) => ({ topic, partition }));
-    if (partitions.length > 0 && shares.isInUse) {
+    if (partitions.length > 0) {
       try {
         this.#unstarted = new Set(
           await this.#deadline.limit(groups.openShares({ groupId: this.#session.groupId, partitions })),

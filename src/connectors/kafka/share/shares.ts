@@ -1,12 +1,6 @@
-import { BrokerError } from '../../../core/errors.ts';
 import type { LeaseCalls } from '../../../core/ports/lease-calls.ts';
-import { LOG_WINDOWS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.ts';
-import type { WindowDescription, WindowName } from '../../../core/window-types.ts';
+import { WINDOWS_USED, type WindowDescription, type WindowName } from '../../../core/window-types.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
-import { notOfType } from '../groups/group.ts';
-import { requireGroupId } from '../groups/limits.ts';
-import type { GroupOperations } from '../groups/operations.ts';
-import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import { ShareSessions } from './sessions.ts';
 import { SessionFinder } from './session-finder.ts';
 
@@ -18,46 +12,35 @@ export class Shares {
   readonly node: string | undefined;
   readonly leaseCalls: LeaseCalls;
   readonly #context: ServerContext;
-  readonly #groups: GroupOperations;
-  #raisingFormat: Promise<unknown> | undefined;
-  #hasWarned = false;
+  #noting: Promise<unknown> | undefined;
 
-  constructor(context: ServerContext, groups: GroupOperations) {
+  constructor(context: ServerContext) {
     this.sessions = new ShareSessions(context.ownBroker, context.placement.node);
     this.finder = new SessionFinder(context.nodes?.peers, this.sessions);
     this.node = context.placement.node;
     this.leaseCalls = context.placement.leaseCalls;
     this.#context = context;
-    this.#groups = groups;
   }
 
-  /** Until then there is no window, and another node may not know the calls about them. */
-  get isInUse(): boolean {
-    return this.#context.ownBroker.registry.get(STORE_FEATURE_KIND, LOG_WINDOWS) !== undefined;
+  /**
+   * Whether a node of the cluster may have a share session. Looking for one asks every node, so a cluster without share groups must
+   * not do that: a silent node would hold up all metadata requests.
+   */
+  get mayHaveSessions(): boolean {
+    return this.#context.ownBroker.registry.get(WINDOWS_USED.kind, WINDOWS_USED.key) !== undefined;
   }
 
-  async describeWindow(name: WindowName): Promise<WindowDescription | undefined> {
-    return this.isInUse ? this.#context.ownBroker.batches.describeWindow(name) : undefined;
+  describeWindow(name: WindowName): Promise<WindowDescription | undefined> {
+    return this.#context.ownBroker.batches.describeWindow(name);
   }
 
-  /** Call it before a share group may be created. The first one raises the store's format. */
-  async prepareFor(groupId: string): Promise<void> {
-    if (this.isInUse) return;
-    requireGroupId(groupId);
-    const { type = 'share' } = (await this.#groups.describe({ groupId })) ?? {};
-    if (type !== 'share') throw notOfType(groupId, 'share');
-    await (this.#raisingFormat ??= this.#context.ownBroker
-      .change([useStoreFeature(LOG_WINDOWS)])
-      .catch((caught: unknown) => this.#refuse(caught))
-      .finally(() => (this.#raisingFormat = undefined)));
-  }
-
-  /** Clients do not show the message, which names the node to upgrade. */
-  #refuse(caught: unknown): never {
-    const { kind, message } = BrokerError.from(caught);
-    if (kind !== 'precondition') throw caught;
-    if (!this.#hasWarned) this.#context.log.warn(message);
-    this.#hasWarned = true;
-    throw new KafkaError(ErrorCode.UNSUPPORTED_VERSION, message);
+  /** Tells all nodes that share groups are in use. The member does not wait for the controller, and its next heartbeat retries a failure. */
+  noteMember(): void {
+    const { nodes, ownBroker, log } = this.#context;
+    if (nodes?.peers === undefined || this.mayHaveSessions) return;
+    this.#noting ??= ownBroker
+      .change([{ do: 'put', ...WINDOWS_USED, value: true }])
+      .catch((error: unknown) => log.debug('Failed to record that share groups are in use', { error }))
+      .finally(() => (this.#noting = undefined));
   }
 }

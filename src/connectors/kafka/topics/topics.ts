@@ -4,7 +4,6 @@ import type { Log } from '../../../base/log.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
-import { BATCH_LOGS, featuresInUse, useStoreFeature } from '../../../core/ports/store-features.ts';
 import { retryOnConflict } from '../../../core/registry/conflicts.ts';
 import type { Change, RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
 import type { KafkaConfig } from '../config.ts';
@@ -162,7 +161,6 @@ export class Topics {
   readonly #ownBroker: Broker;
   readonly #capacity: Capacity;
   readonly #loggedRefusals = new Set<string>();
-  #raisingFormat: Promise<unknown> | undefined;
 
   constructor(
     config: KafkaConfig,
@@ -213,7 +211,6 @@ export class Topics {
       release = this.#capacity.reserve(name, 1, partitions);
       const logs = this.#newLogs({ name, ...value }, 0);
       if (validateOnly !== true) {
-        await this.#useBatchLogs();
         await broker.change([{ do: 'put', kind: TOPIC_KIND, key: name, value, expected: 0 }, ...logs]);
       }
       return { name, ...value };
@@ -346,13 +343,6 @@ export class Topics {
         ErrorCode.INVALID_TOPIC_EXCEPTION,
         `Topic '${topic}' needs the channel name '${channel}', which a native channel or an alias has. Delete that, or choose another name.`,
       );
-  }
-
-  async #useBatchLogs(): Promise<void> {
-    if (featuresInUse(this.#ownBroker.registry).includes(BATCH_LOGS)) return;
-    await (this.#raisingFormat ??= this.#ownBroker
-      .change([useStoreFeature(BATCH_LOGS)])
-      .finally(() => (this.#raisingFormat = undefined)));
   }
 
   /** Kafka's tools would take an id that begins with a hyphen for an option. */

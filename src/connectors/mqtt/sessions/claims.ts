@@ -39,14 +39,6 @@ export class Claims {
     return new Set(holders.flatMap((session) => [...(session.claims?.get(channel)?.sequences ?? [])]));
   }
 
-  claimantsOf(channel: ChannelName): Claimant[] {
-    return Array.from(this.#holders.get(channel) ?? [], (session) => {
-      const { clientId, incarnation, claims } = session.record;
-      const filter = session.claims?.get(channel)?.subscription.filter;
-      return { clientId, incarnation, claims: claims?.filter((one) => one.filter === filter) };
-    });
-  }
-
   add(
     session: MqttSession,
     channel: ChannelName,

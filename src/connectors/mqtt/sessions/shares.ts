@@ -22,10 +22,7 @@ export interface ShareRecord {
   readonly createdBy?: string | undefined;
   /** Only its queue is left, with the messages that former members have claims on. */
   readonly isEnded?: true;
-  /**
-   * A copy of those claims. Release 0.6.0 knows no claims: it removes them from the sessions' records, and keeps this record and its
-   * queue only because an ended one also has `isKept`.
-   */
+  /** A copy of those claims, which only old stores have. It is the only one if a release that knew no claims has rewritten the sessions. */
   readonly claimants?: readonly Claimant[];
 }
 
@@ -211,7 +208,7 @@ export class Shares {
   #end(share: Share): Promise<void> {
     const { group, filter } = share.record;
     this.#forget(share);
-    this.#ended.set(share.channel, { group, filter, isEnded: true, isKept: true });
+    this.#ended.set(share.channel, { group, filter, isEnded: true });
     return this.#clearInTurn(share.channel);
   }
 
@@ -231,7 +228,7 @@ export class Shares {
       this.#ended.delete(channel);
       return;
     }
-    await this.#save({ channel, record: { ...record, claimants: this.claims.claimantsOf(channel) } });
+    await this.#save({ channel, record });
     const claimed = this.claims.sequencesIn(channel);
     for await (const page of queues.pagesOf(channel, { state: 'any', after: 0 })) {
       // Deleting the queue is faster.

@@ -3,7 +3,6 @@ import { realTime } from '../../../base/clock.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
-import { OWN_GROUPS } from '../../../core/ports/store-features.ts';
 import type { Parts } from '../parts.ts';
 import type { Subscription } from '../publishing/subscriber.ts';
 import { subscriberLimits } from '../store/queues.ts';
@@ -267,7 +266,6 @@ export class Subscriptions {
     const { group, filter } = parseFilter(text);
     if (group !== undefined) {
       wanted.ownGroup = replaced === undefined ? this.#ownGroup(session, group, filter) : replaced.ownGroup;
-      if (wanted.ownGroup !== undefined) await this.#parts.queues.useFeature(OWN_GROUPS);
       await this.#shares.open({ group: wanted.ownGroup ?? group, filter }, session);
     }
     if (qos === 2 || (qos === 1 && group === undefined)) session.hasQueue = true;

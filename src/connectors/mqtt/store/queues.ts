@@ -10,7 +10,6 @@ import { move, requireStored } from '../../kit/delivery/move.ts';
 import type { MqttConfig } from '../config.ts';
 import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
-import { featuresInUse, useStoreFeature } from '../../../core/ports/store-features.ts';
 
 export type Limits = Partial<Pick<QueueSettings, 'durable' | 'maxLength' | 'maxLengthBytes' | 'overflow'>>;
 
@@ -103,11 +102,6 @@ export class Queues {
 
   exists(channel: ChannelName): boolean {
     return this.recordOf(channel) !== undefined && this.#broker.queueStats(channel) !== undefined;
-  }
-
-  async useFeature(feature: string): Promise<void> {
-    if (!featuresInUse(this.registry).includes(feature))
-      await this.#broker.change([useStoreFeature(feature)]);
   }
 
   /** A name that is an alias shares another protocol's queue, which is neither created, changed nor deleted here. */

@@ -44,7 +44,7 @@ const NOTHING_OR_REFUSAL: AnswerCodec<undefined> = {
 /** Says whether a node has a link to the durable subscription with this key. */
 export const DURABLES = declareService<Call<string, boolean>>({
   name: 'native.amqp10-durables',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'node',
   request: TEXT,
   answer: FLAG,
@@ -54,7 +54,7 @@ export const DURABLES = declareService<Call<string, boolean>>({
 /** Delivers a message to a dynamic node of another node's client. */
 export const DYNAMIC_NODES = declareService<Call<Delivery, undefined>>({
   name: 'native.amqp10-dynamic-nodes',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'node',
   request: DELIVERY,
   answer: NOTHING_OR_REFUSAL,

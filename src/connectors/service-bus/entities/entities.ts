@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import { ACCESSES } from '../../../core/access/resource.ts';
-import { COMMITS, STORE_FEATURE_KIND, useStoreFeature } from '../../../core/ports/store-features.ts';
 import { retryOnConflict } from '../../../core/registry/conflicts.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import type { ServiceBusConfig } from '../config.ts';
@@ -95,8 +94,6 @@ export class Entities {
     changes: EntityChanges,
   ): Promise<Entity> {
     const { ownBroker, clock, ids } = this.#context;
-    if (ownBroker.registry.get(STORE_FEATURE_KIND, COMMITS) === undefined)
-      await ownBroker.change([useStoreFeature(COMMITS)]);
     return retryOnConflict(ownBroker, async () => {
       if (findEntity(ownBroker.registry, path) !== undefined)
         throw new ServiceBusError(

@@ -1,11 +1,11 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { IndexPages } from './index-pages.ts';
 import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.ts';
 import { drain, SimulatedStore } from '../../../../test/support/simulated/store.ts';
 import { MemoryJournal } from '../../../journal/memory/index.ts';
 import { openBroker, type OpenBroker } from '../../broker.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { CoreLimits } from '../../core-context.ts';
-import { featuresInUse, INDEX_PAGES } from '../../ports/store-features.ts';
 import { exportState, importState } from '../../recovery/portable.ts';
 import { IndexPages } from './index-pages.ts';
 
@@ -31,24 +31,36 @@ async function read(broker: OpenBroker): Promise<string[]> {
   return texts;
 }
 
+function watchPages() {
+  const added = vi.spyOn(IndexPages.prototype, 'add');
+  onTestFinished(() => added.mockRestore());
+  return added;
+}
+
 /** A stopped store with the events 1 to 200, in four pages. */
 async function pagedStore(): Promise<SimulatedStore> {
   const store = new SimulatedStore({ extentBytes: EXTENT_BYTES, limits: SMALL });
   const broker = await store.start();
+  const added = watchPages();
   await append(broker, textsOf(1, 201));
   await store.pass(2000);
-  expect(featuresInUse(broker.registry)).toEqual([INDEX_PAGES]);
+  expect(added).toHaveBeenCalled();
   await broker.close();
   return store;
 }
 
 describe('index pages', () => {
-  it('are not used by a small store', async () => {
+  it('are first written when the tails exceed their limit', async () => {
     const store = new SimulatedStore({ extentBytes: EXTENT_BYTES, limits: SMALL });
     const broker = await store.start();
-    await append(broker, textsOf(1, 41));
+    const added = watchPages();
+    const limit = SMALL.indexTailEventsMax;
+    await append(broker, textsOf(1, limit + 1));
     await store.pass(2000);
-    expect(featuresInUse(broker.registry)).toEqual([]);
+    expect(added).not.toHaveBeenCalled();
+    await append(broker, textsOf(limit + 1, limit + 2));
+    await store.pass(2000);
+    expect(added).toHaveBeenCalled();
   });
 
   it('replace the long index of an earlier release, even if it has raised the memory alarm', async () => {

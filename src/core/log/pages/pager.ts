@@ -5,11 +5,6 @@ import type { EventLog } from '../event-log.ts';
 import type { LogService } from '../log-service.ts';
 import { PageDraft } from './page-writer.ts';
 
-/**
- * Paging first begins when the tails hold this many times `indexTailEventsMax`. Until then, the store keeps its older
- * format.
- */
-const FIRST_USE_FACTOR = 4;
 /** The logs, and the full pages, that share one commit. */
 const LOGS_PER_STEP = 128;
 const PAGES_PER_STEP = 4;
@@ -22,12 +17,6 @@ const PAGE_SHARE_MIN = 1 / 256;
 const GROWTH_SHARE = 1 / 4;
 const RETRY_AFTER_MS = 10_000;
 
-export interface PagingFeature {
-  isInUse(): boolean;
-  /** Resolves when the store may hold index pages. Undefined where that cannot be decided. */
-  readonly use: (() => Promise<unknown>) | undefined;
-}
-
 interface PagerHost {
   /** False while a checkpoint or the cleaner needs the indexes to stay as they are. */
   mayRun(): boolean;
@@ -39,10 +28,7 @@ interface PagerHost {
 export class Pager {
   readonly #core: CoreContext;
   readonly #logs: LogService;
-  readonly #feature: PagingFeature;
   readonly #host: PagerHost;
-  #isAllowed = false;
-  #isAsking = false;
   #retryAt = -Infinity;
   #failure = '';
   /** The events that the last pass had to leave in the tails. */
@@ -51,10 +37,9 @@ export class Pager {
   #heldBack: { readonly log: EventLog; readonly lastSequence: number }[] = [];
   running: Promise<void> | undefined;
 
-  constructor(core: CoreContext, logs: LogService, feature: PagingFeature, host: PagerHost) {
+  constructor(core: CoreContext, logs: LogService, host: PagerHost) {
     this.#core = core;
     this.#logs = logs;
-    this.#feature = feature;
     this.#host = host;
     core.clock.onRewind?.((ms) => (this.#retryAt -= ms));
   }
@@ -62,36 +47,20 @@ export class Pager {
   /** Starts a pass if one is due. */
   poll(): void {
     const { indexTailEventsMax: limit } = this.#core.limits;
-    const { tails, pagedLogs } = this.#logs.pages;
+    const { tails } = this.#logs.pages;
     this.#unmovable = Math.min(this.#unmovable, tails.events);
     if (tails.events <= limit) return;
     const hasGrown = tails.events > this.#unmovable + limit * GROWTH_SHARE;
     if (!hasGrown && this.#heldBack.every(({ log, lastSequence }) => log.lastSequence === lastSequence))
       return;
-    if (this.running !== undefined || this.#isAsking || !this.#mayWrite) return;
+    if (this.running !== undefined || !this.#mayWrite) return;
     if (this.#core.clock.now() < this.#retryAt) return;
-    this.#isAllowed ||= pagedLogs.size > 0 || this.#feature.isInUse();
-    if (this.#isAllowed) this.running = this.#run();
-    else if (tails.events > limit * FIRST_USE_FACTOR) void this.#ask();
+    this.running = this.#run();
   }
 
   get #mayWrite(): boolean {
     const { journal, leadership } = this.#core;
     return this.#host.mayRun() && journal.resourceAlarm === undefined && leadership.held;
-  }
-
-  async #ask(): Promise<void> {
-    if (this.#feature.use === undefined) return;
-    this.#isAsking = true;
-    try {
-      await this.#feature.use();
-      this.#isAllowed = true;
-      this.#core.log.info('The indexes of long logs are kept in the store from now on (store format 9)');
-    } catch (caught) {
-      this.#failed(caught);
-    }
-    this.#isAsking = false;
-    this.poll();
   }
 
   /** Retries by timer, because a memory alarm may keep all writes away. */

@@ -41,8 +41,8 @@ export function writeWindow(w: EntryWriter, log: BatchLog, name: string, change:
 }
 
 /**
- * Marks the lease of a last delivery as unconfirmed. A lease without a fetch is not marked, because it comes from a node of
- * 0.7.0, which would never confirm it.
+ * Marks the lease of a last delivery as unconfirmed. A lease without a fetch is not marked, because a confirmation
+ * names the fetch.
  */
 function awaitingConfirmation(run: WindowRun, { deliveryLimit }: WindowRules): WindowRun {
   if (run.lease?.fetch === undefined || run.deliveries < deliveryLimit) return run;

@@ -15,7 +15,6 @@ import { BrokerError } from '../../errors.ts';
 import type { GroupLock } from '../../lock-types.ts';
 import type { OutgoingMessage } from '../../message.ts';
 import { InjectedFault } from '../../ports/faults.ts';
-import { COMMITS, useStoreFeature } from '../../ports/store-features.ts';
 import { Queue } from '../state/grouped-queue.ts';
 import { MessageTable } from '../state/message-table.ts';
 
@@ -33,7 +32,7 @@ async function opened(limits: Partial<CoreLimits> = {}, image?: MemoryImage) {
   const clock = new ManualClock();
   const broker = await openBroker({ journal, clock, log: silentLog, limits });
   const settings = { subChannelMarks: ['.g.'], dedupWindowMs: 60_000 };
-  await broker.change([useStoreFeature(COMMITS), { do: 'create-queue', channel, settings, ifMissing: true }]);
+  await broker.change([{ do: 'create-queue', channel, settings, ifMissing: true }]);
   const next = { channel, lockMs: 1000, waitMs: 1000 };
   return {
     broker,

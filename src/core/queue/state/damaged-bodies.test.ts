@@ -7,7 +7,6 @@ import type { ChannelName } from '../../channel-name.ts';
 import type { StoredMessage } from '../../message.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import { exportState, importState } from '../../recovery/portable.ts';
-import { COMMITS, useStoreFeature } from '../../ports/store-features.ts';
 
 const QUEUE = 'q' as ChannelName;
 const DEAD = 'dead' as ChannelName;
@@ -232,10 +231,7 @@ describe("a group's state whose stored bytes have changed", () => {
 
   /** One entry parks a message with new content, and sets the state. */
   async function fill(broker: OpenBroker): Promise<void> {
-    await broker.change([
-      useStoreFeature(COMMITS),
-      { do: 'create-queue', channel: QUEUE, settings: { subChannelMarks: ['.g.'] } },
-    ]);
+    await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { subChannelMarks: ['.g.'] } }]);
     await broker.send([{ channel: request.group, body: Buffer.from('old') }]);
     const lock = (await broker.groupLocks.acquire(request))!;
     const [token] = await broker.receive({ channel: QUEUE, lock, max: 1, waitMs: 0, dispatchMode });

@@ -91,34 +91,31 @@ export const Memory = object({
 
 const LAG = integer('Journal messages that the node has not read yet.');
 
-const CLUSTER_HEALTH = object(
-  {
-    canLoseHost: choice(['yes', 'no', 'unknown'], 'Whether any one node and its NATS server may fail now.'),
-    reasons: list(
-      object({
-        answer: choice(['no', 'unknown']),
-        code: text('A stable name, such as `server-missing`.'),
-        message: text(),
-      }),
-      'Empty if the answer is yes.',
-    ),
-    servers: list(
-      object({
-        name: text(),
-        state: choice(['current', 'lagging', 'missing', 'unknown']),
-        replicas: integer("Its replicas of this cluster's streams."),
-        replicasBehind: integer('Those that lag or do not answer.'),
-        syncsAlways: v.optional(boolean('Whether it uses `sync_interval: always`.')),
-        usedBytes: v.optional(integer()),
-        limitBytes: v.optional(integer('Its `max_file_store`.')),
-      }),
-      'The NATS servers. A field is absent if its value is unknown.',
-    ),
-    freeBytes: v.optional(integer('What can still be stored in NATS. Absent if unknown.')),
-    ageMs: v.optional(integer('The age of the reading of NATS. Absent if there is no recent one.')),
-  },
-  'Absent if a node of an older release answers.',
-);
+const CLUSTER_HEALTH = object({
+  canLoseHost: choice(['yes', 'no', 'unknown'], 'Whether any one node and its NATS server may fail now.'),
+  reasons: list(
+    object({
+      answer: choice(['no', 'unknown']),
+      code: text('A stable name, such as `server-missing`.'),
+      message: text(),
+    }),
+    'Empty if the answer is yes.',
+  ),
+  servers: list(
+    object({
+      name: text(),
+      state: choice(['current', 'lagging', 'missing', 'unknown']),
+      replicas: integer("Its replicas of this cluster's streams."),
+      replicasBehind: integer('Those that lag or do not answer.'),
+      syncsAlways: v.optional(boolean('Whether it uses `sync_interval: always`.')),
+      usedBytes: v.optional(integer()),
+      limitBytes: v.optional(integer('Its `max_file_store`.')),
+    }),
+    'The NATS servers. A field is absent if its value is unknown.',
+  ),
+  freeBytes: v.optional(integer('What can still be stored in NATS. Absent if unknown.')),
+  ageMs: v.optional(integer('The age of the reading of NATS. Absent if there is no recent one.')),
+});
 
 export const Cluster = object({
   id: v.optional(text("The cluster's identity. Absent until it has one.")),
@@ -162,7 +159,7 @@ export const Cluster = object({
       'Absent in a cluster with one partition.',
     ),
   ),
-  health: v.optional(CLUSTER_HEALTH),
+  health: CLUSTER_HEALTH,
   withoutWork: v.optional(
     object(
       {
@@ -170,15 +167,6 @@ export const Cluster = object({
         partitionsAdvised: integer('The value for `NATS_PARTITIONS` with which they get new queues.'),
       },
       'The members that can lead no queues, because the cluster has too few partitions. Absent if there are none.',
-    ),
-  ),
-  pendingUpgrade: v.optional(
-    object(
-      {
-        command: text('The command that finalizes it.'),
-        olderNodes: list(text(), 'The ids of the members to upgrade first.'),
-      },
-      'Present if a node of an earlier release answers whose upgrade is not finalized. It does not affect `health`.',
     ),
   ),
   skippedDeclarations: v.optional(
@@ -195,13 +183,6 @@ export const Cluster = object({
     ),
   ),
   channel: v.optional(object({ name: text(), partition: integer() }, 'The channel that was asked for.')),
-});
-
-export const Finalized = object({
-  outcome: choice(
-    ['finalized', 'already-finalized', 'not-needed'],
-    '`not-needed` in a cluster with one partition.',
-  ),
 });
 
 export const Health = object({ status: choice(['healthy']), version: text() });

@@ -346,9 +346,7 @@ export const Topology = object({
       'The problems that belong to no resource of the map. Those about users and connections are only for administrators.',
     ),
   ),
-  unreachableNodes: v.optional(
-    integer('The cluster nodes whose problems are missing, because they have not answered.'),
-  ),
+  unreachableNodes: integer('The cluster nodes whose problems are missing, because they have not answered.'),
 });
 
 export const ProblemList = object({
@@ -365,7 +363,7 @@ export const ProblemList = object({
     'Those about progress come first.',
   ),
   truncated: boolean('More resources have problems.'),
-  isComplete: boolean('False if a node of the cluster has not answered, or runs an earlier release.'),
+  isComplete: boolean('False if a node of the cluster has not answered.'),
 });
 
 export const ResourceKindList = object({ kinds: list(ResourceKind) });

@@ -115,7 +115,6 @@ export const ADMIN_RIGHTS = {
     needs: ({ query }) => textsIn(query, 'channel').map((name) => onQueue('any', name)),
     audit: 'none',
   },
-  'POST /api/v1/cluster/finalize': ADMINISTER_AUDITED,
   'GET /api/v1/overview': LIST,
   'GET /api/v1/history': LIST,
   'GET /api/v1/openapi.json': ABOUT_BROKER,

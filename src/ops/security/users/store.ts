@@ -3,7 +3,6 @@ import type { ImportedUserList } from '../../../connectors/kit/access/identity.t
 import { WILDCARD, type StoredRule } from '../../../connectors/kit/access/stored-access.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import { BrokerError } from '../../../core/errors.ts';
-import { featuresInUse, USERS, useStoreFeature } from '../../../core/ports/store-features.ts';
 import { retryOnConflict } from '../../../core/registry/conflicts.ts';
 import type { RegistryEntry } from '../../../core/registry/types.ts';
 import type { Json } from '../../api/responses/json.ts';
@@ -95,7 +94,6 @@ export class UserStore {
         throw new BrokerError('already-exists', `The user '${name}' already exists.`);
       if (registry.count(USER_KIND) >= STORED_USERS_MAX)
         throw new BrokerError('limit', `There are ${STORED_USERS_MAX} users already, which is the limit.`);
-      if (!featuresInUse(registry).includes(USERS)) await this.#broker.change([useStoreFeature(USERS)]);
       const value: UserRecord = {
         rights,
         secrets: secret === undefined ? [] : [{ verifier: secret.verifier }],

@@ -2,7 +2,6 @@
 import type { OpenBroker } from '../../../../src/core/broker.ts';
 import type { CoreLimits } from '../../../../src/core/core-context.ts';
 import type { OutgoingMessage } from '../../../../src/core/message.ts';
-import { COMMITS, useStoreFeature } from '../../../../src/core/ports/store-features.ts';
 import type { QueueSettings } from '../../../../src/core/queue-types.ts';
 import { StorageQuotas } from '../../../../src/core/storage-quotas/storage-quotas.ts';
 import type { StorageQuota } from '../../../../src/core/storage-quotas/tally.ts';
@@ -67,7 +66,6 @@ export class Scene {
     };
     await partitions.queue(TARGET, this.targetPartition, target);
     await partitions.queue(OVERFLOW, this.targetPartition);
-    if (this.layout === 'one node') await this.broker.change([useStoreFeature(COMMITS)]);
   }
 
   register(register: (broker: OpenBroker) => void): void {

@@ -44,7 +44,7 @@ spec:
         - { name: POLYMQ_CERT, value: /etc/polymq/tls/tls.crt }
         - { name: POLYMQ_KEY, value: /etc/polymq/tls/tls.key }
         {{- end }}
-        {{- if (.Values.jobs).tokenSecret }}
+        {{- if .Values.jobs.tokenSecret }}
         - { name: POLYMQ_TOKEN, valueFrom: { secretKeyRef: { name: {{ quote .Values.jobs.tokenSecret }}, key: token } } }
         {{- else if include "polymq.isSecured" . }}
         {{- include "polymq.adminEnv" . | nindent 8 }}
@@ -68,7 +68,7 @@ spec:
 
 {{/* Not empty while the release imports a backup. The broker has no pod meanwhile, because it would begin an empty store. */}}
 {{- define "polymq.isRestoring" -}}
-{{- if (.Values.restore).claim }}true{{ end -}}
+{{- if .Values.restore.claim }}true{{ end -}}
 {{- end }}
 
 {{/* Marks the broker's StatefulSet or Deployment, so that the next upgrade checks the import. */}}

@@ -1,4 +1,4 @@
-{{- if and (.Values.backup).schedule (not (include "polymq.isRestoring" .)) }}
+{{- if and .Values.backup.schedule (not (include "polymq.isRestoring" .)) }}
 {{- $claim := required "Set backup.claim to a PersistentVolumeClaim for the backups." .Values.backup.claim }}
 {{- $script := printf "FOLDER=/backups/%s KEEP=%d\n%s" (include "polymq.fullname" .) (.Values.backup.keep | default 7 | int) (.Files.Get "scripts/backup.sh") }}
 apiVersion: batch/v1

@@ -1,9 +1,6 @@
 {{/* Not empty when the chart runs the cluster's NATS servers. */}}
 {{- define "polymq.runsNats" -}}
 {{- if and (eq .Values.mode "cluster") (not .Values.cluster.nats.url) -}}
-  {{- if not .Values.cluster.nats.image -}}
-    {{- fail "Set cluster.nats.url. For NATS servers from this chart, upgrade with --reset-then-reuse-values in place of --reuse-values." -}}
-  {{- end -}}
   {{- if .Values.cluster.nats.credentialsSecret -}}
     {{- fail "Set cluster.nats.url to your own NATS servers, or remove cluster.nats.credentialsSecret." -}}
   {{- end -}}

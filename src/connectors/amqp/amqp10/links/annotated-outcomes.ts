@@ -1,11 +1,10 @@
 /** Settles deliveries of quorum queues whose `modified` outcome has annotations. The change and the settlement are one commit. */
-import { COMMITS } from '../../../../core/ports/store-features.ts';
 import type { Settling } from '../../channel/host.ts';
 import { type Unacked, isOfDeletedQueue } from '../../channel/unacked.ts';
 import type { TranslatedConnection } from '../../translated/connection.ts';
 import { modified } from '../messages/modified.ts';
 import { deliveryTimeOf } from '../messages/published.ts';
-import { grantModify, useFeature } from '../../access/grants.ts';
+import { grantModify } from '../../access/grants.ts';
 import type { Fields } from '../../../../transport/amqp10/types/value.ts';
 import { requeueOf } from '../../mapping/requeues.ts';
 import { DURATION_MS_MAX } from '../../mapping/queue-arguments.ts';
@@ -44,8 +43,6 @@ export function settleAnnotated(
   };
   const apply = async (): Promise<void> => {
     const grant = grantModify(connection.session, queue.name);
-    const noting = useFeature(connection.context, COMMITS);
-    if (noting !== undefined) await noting;
     const select = { state: 'in-flight', after: sequence - 1, upTo: sequence } as const;
     const [held] = (await grant.browse({ channel, select, max: 1, maxBytes: 1 })).messages;
     // The message was purged, or has been requeued after a consumer timeout.

@@ -1,4 +1,3 @@
-import { MESSAGE_SECTIONS } from '../../../../core/ports/store-features.ts';
 import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.ts';
 import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.ts';
 import { readBeginning } from '../../../../transport/amqp10/message/beginning.ts';
@@ -25,7 +24,6 @@ import {
   TEMPORARY_QUEUE,
 } from './nodes.ts';
 import { addRecheck } from './rechecks.ts';
-import { useFeature } from '../../access/grants.ts';
 import { pacedLink } from '../../../kit/quotas/paced-link.ts';
 import { LINK_RIGHTS } from '../rights.ts';
 import { describeTooLarge } from '../../publishing/too-large.ts';
@@ -68,8 +66,6 @@ export async function attachPublisher(connection: TranslatedConnection, link: In
     checkTarget(connection, address);
     addRecheck(connection, link, () => LINK_RIGHTS.sender.needs(connection.session, address));
   }
-  const noting = useFeature(connection.context, MESSAGE_SECTIONS);
-  if (noting !== undefined) await noting;
   const publisher = new PublisherLink(connection, link, channel, address);
   link.accept(
     { target: target ?? {}, receiverSettleMode: 'first', messageBytesMax: config.maxMessageSize },

@@ -7,9 +7,17 @@ import type { CallStep, Step } from '../steps.ts';
 const count = v.number();
 const list = v.array(v.unknown());
 
-/** The fields that every released broker sends. */
+/** The fields on which the command's decisions depend. */
 const REQUIRED: Readonly<Record<Step, v.GenericSchema>> = {
-  plan: v.object({ skipped: list, differences: list, existing: list, users: list }),
+  plan: v.object({
+    skipped: list,
+    differences: list,
+    existing: list,
+    users: list,
+    additions: list,
+    migrated: list,
+    comparison: v.object({}),
+  }),
   import: v.object({}),
   room: v.object({ room: count, position: count }),
   store: v.object({ stored: count }),

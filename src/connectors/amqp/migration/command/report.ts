@@ -59,7 +59,7 @@ export function printPlan(run: MigrationRun, migration: Migration, plan: Plan): 
   printList(
     run,
     'Missing in Polymq, and will be added. This includes what you have deleted there',
-    plan.additions ?? [],
+    plan.additions,
   );
   printList(run, 'Will add these users', plan.users);
   printRevoked(run, plan);

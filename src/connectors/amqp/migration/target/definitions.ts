@@ -63,7 +63,7 @@ export async function planImport(
   const mayBeLaterRun = migrated.length > 0 || held.existing.length > 0;
   const refused = failures.map(refusalOf);
   const circles = shovelsInto(api, request.address);
-  const estate = await estateOf(result, request.vhosts ?? []);
+  const estate = await estateOf(result, request.vhosts);
   return {
     conflicts: [...[...refused, ...held.endangered].map(({ reason }) => reason), ...circles],
     comparison: { estate, facts: factsOf(api), refused, endangered: held.endangered, circles },

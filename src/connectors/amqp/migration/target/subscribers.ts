@@ -36,8 +36,8 @@ export class Subscribers {
   #polls = 0;
   #version = 0;
   #changed = new AbortController();
-  /** By virtual host, because each can have its own command. An older command follows all, under undefined. */
-  readonly #followedUntil = new Map<string | undefined, number>();
+  /** By virtual host, because each can have its own command. */
+  readonly #followedUntil = new Map<string, number>();
 
   constructor({ topology, clock, broker }: Pick<ConnectionContext, 'topology' | 'clock' | 'broker'>) {
     this.#registry = broker.registry;
@@ -52,11 +52,11 @@ export class Subscribers {
   /** Waits a moment for a new binding, unless there is one after the version `mirrored`. */
   async poll({ mirrored, vhosts }: Requests['subscribers']): Promise<Answers['subscribers']> {
     this.#polls++;
-    const own = vhosts && new Set(vhosts);
-    const isOwn = (vhost: string): boolean => own?.has(vhost) ?? true;
+    const own = new Set(vhosts);
+    const isOwn = (vhost: string): boolean => own.has(vhost);
     for (const [version, { vhost, done }] of this.#waiting)
       if (isOwn(vhost) && version <= (mirrored ?? Infinity)) done.abort();
-    for (const vhost of vhosts ?? [undefined])
+    for (const vhost of vhosts)
       if (mirrored === undefined) this.#followedUntil.delete(vhost);
       else this.#followedUntil.set(vhost, this.#clock.now() + 2 * MIGRATION_LIMITS.bindingMs);
     if (mirrored === this.#version) await pause(this.#clock, MIGRATION_LIMITS.retryMs, this.#changed.signal);
@@ -130,7 +130,7 @@ export class Subscribers {
   }
 
   #isFollowed(vhost: string): boolean {
-    return [vhost, undefined].some((key) => this.#clock.now() <= (this.#followedUntil.get(key) ?? -Infinity));
+    return this.#clock.now() <= (this.#followedUntil.get(vhost) ?? -Infinity);
   }
 
   async #awaitProxy(vhost: string): Promise<void> {

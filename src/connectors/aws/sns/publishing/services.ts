@@ -21,7 +21,7 @@ type FifoPublish = readonly [topic: string, senderId: string, publications: read
 /** Publishes the admin API's messages. The answer has their ids. */
 export const ADMIN_PUBLISH = declareService<Call<AdminBatch, readonly string[]>>({
   name: 'aws-admin-publish',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: json(),
   answer: json(),
@@ -30,7 +30,7 @@ export const ADMIN_PUBLISH = declareService<Call<AdminBatch, readonly string[]>>
 /** Publishes the messages of routes and targets. */
 export const FIFO_PUBLISH = declareService<Call<FifoPublish, readonly Published[]>>({
   name: 'aws-fifo-publish',
-  since: '0.7.0',
+  since: '0.8.0',
   target: 'leader',
   request: json(),
   answer: json(),

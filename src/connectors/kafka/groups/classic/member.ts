@@ -27,7 +27,7 @@ interface Profile {
 export interface JoinRequest extends Profile, Omit<Membership, 'generation'> {
   readonly protocolType: string;
   readonly version: number;
-  /** The same for all requests of one connection. A node of 0.7.0 does not send it. */
+  /** The same for all requests of one connection. */
   readonly connectionKey?: string;
 }
 

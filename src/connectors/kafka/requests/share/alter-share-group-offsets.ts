@@ -30,10 +30,8 @@ export const alterShareGroupOffsets: Handler<'AlterShareGroupOffsets'> = {
         }
       });
       // A request whose partitions are all refused must not create its group.
-      if (offsets.size > 0 || (await call.shared.groups.describe({ groupId })) !== undefined) {
-        await call.shared.shares.prepareFor(groupId);
+      if (offsets.size > 0 || (await call.shared.groups.describe({ groupId })) !== undefined)
         await call.shared.groups.setShareOffsets({ groupId, offsets: [...offsets.values()] });
-      }
       if (offsets.size > 0) call.client.noteChange('AlterShareGroupOffsets', groupId);
       return {
         responses: topics.map(({ topicName }, i) => ({

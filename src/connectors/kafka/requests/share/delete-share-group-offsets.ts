@@ -4,7 +4,6 @@ import { mapInSlices } from '../../session/lists.ts';
 import { requireTopic } from '../../session/rights.ts';
 import { ErrorCode } from '../../wire/errors.ts';
 import { withGroup } from '../groups/group-call.ts';
-import { groupNotFound } from '../../groups/group.ts';
 import { requireGroupId } from '../../groups/limits.ts';
 
 const NO_OFFSETS: Failure = {
@@ -17,7 +16,6 @@ export const deleteShareGroupOffsets: Handler<'DeleteShareGroupOffsets'> = {
   handle: ({ groupId, topics: asked }, call) =>
     withGroup(call, groupId, async () => {
       requireGroupId(groupId);
-      if (!call.shared.shares.isInUse) throw groupNotFound(groupId);
       const checked = await mapInSlices(asked, ({ topicName }) => {
         try {
           return { topicName, topicId: requireTopic(call, topicName).id };

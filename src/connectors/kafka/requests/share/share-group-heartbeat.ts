@@ -19,7 +19,6 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = {
       const { groupId, memberId, subscribedTopicNames: names } = request;
       const { shared, connection } = call;
       requireValid(request, call);
-      if (request.memberEpoch === JOINING) await shared.shares.prepareFor(groupId);
       const heartbeat = {
         groupId,
         memberId,
@@ -32,6 +31,7 @@ export const shareGroupHeartbeat: Handler<'ShareGroupHeartbeat'> = {
           names && [...new Set(names)].filter((name) => topicNameProblem(name) === undefined).sort(),
       };
       const { memberEpoch, assignment } = await shared.groups.shareHeartbeat(heartbeat, connection.signal);
+      shared.shares.noteMember();
       const intervalMs = Number(groupSetting(shared.groupSettings, groupId, 'share.heartbeat.interval.ms'));
       return {
         memberId,

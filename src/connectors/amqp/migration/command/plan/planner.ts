@@ -81,7 +81,7 @@ export interface Queues {
   readonly unlocked: ReadonlyMap<string, string>;
 }
 
-type Compared = NonNullable<Answers['plan']['comparison']>;
+type Compared = Answers['plan']['comparison'];
 
 /** Finds out what can move by comparing the two brokers, and copies the definitions. */
 export class Planner {
@@ -111,11 +111,6 @@ export class Planner {
       address,
       vhosts,
     });
-    if (compared === undefined)
-      throw new BrokerError(
-        'precondition',
-        "This command is newer than the broker. Use the command of the broker's version.",
-      );
     if (compared.circles.length > 0) throw new BrokerError('precondition', compared.circles.join('; '));
     const source = await readEstate(api, file, present);
     const routing = new Routing(source);
@@ -144,7 +139,7 @@ export class Planner {
       ...answer,
       conflicts: [...unreachable.values(), ...unaccepted(obstacles, selection).map(({ text }) => text)],
       skipped: [...selected.skipped, ...answer.skipped],
-      revoked: describeRevoked(whole, answer.migrated ?? []),
+      revoked: describeRevoked(whole, answer.migrated),
       findings,
       risks,
       held: heldQueues(copied, compared, blocked, risks),

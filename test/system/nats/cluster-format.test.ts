@@ -11,18 +11,21 @@ import { openNatsCoordinator } from '../../../src/cluster/nats/coordinator.ts';
 import { partitionCountIn } from '../../../src/cluster/catalog/records.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { runWithSettings } from '../../support/broker/store-command.ts';
+import { NODE_STORE_FEATURES } from '../../support/core/store-features.ts';
 import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { startNatsNode, warningLog } from '../../support/cluster/nats-node.ts';
 import { natsMissing, startNats } from '../../support/cluster/nats-server.ts';
-import { featuresInUse, formatFor, NUMBERED_CALLS } from '../../../src/core/ports/store-features.ts';
+import { featuresInUse, STORE_FEATURES } from '../../../src/core/ports/store-features.ts';
 
 const PATIENT = { timeout: 60_000 };
 const BUCKET = 'polymq-cluster';
 const CONTROLLER_STREAMS = ['polymq-journal-0', 'polymq-checkpoint-0'];
-const FEATURES_0_7 = String(withFeatures({})['features']).replace('site.unwanted', '');
-const FEATURES_0_6 = FEATURES_0_7.replace(NUMBERED_CALLS, '');
+/** What a node announced before the previous release. */
+const OLDER_FEATURES = String(withFeatures({})['features']).replace('site.unwanted', '');
+const ALL = STORE_FEATURES.size;
+const WITH_ONE_PARTITION = NODE_STORE_FEATURES.length;
 
-const formatOf = ({ broker }: RunningBroker): number => formatFor(featuresInUse(broker.registry));
+const featureCount = ({ broker }: RunningBroker): number => featuresInUse(broker.registry).length;
 
 async function setUp() {
   const nats = await startNats();
@@ -33,7 +36,7 @@ async function setUp() {
     startNatsNode({ url: nats.url, partitions }, { log, config: { connectors } });
   return {
     start,
-    migrations: () => log.lines.filter((line) => line.includes('0.6.0 and earlier can no longer')).length,
+    migrations: () => log.lines.filter((line) => line.includes('Migrated the cluster')).length,
     /** The subjects of every stream. */
     contents: async () => {
       const { streams } = await jetstreamManager(nc);
@@ -41,21 +44,21 @@ async function setUp() {
         Object.keys((await streams.info(name, { subjects_filter: '>' })).state.subjects ?? {}).sort();
       return Promise.all((await streams.names().next()).map(read));
     },
-    /** The last heartbeat of a killed node of 0.1.0. */
+    /** The last heartbeat of a killed node that announced no feature. */
     leaveHeartbeat: () => nc.request(`$KV.${BUCKET}.members.killed`, JSON.stringify({ term: 1, about: {} })),
     records: await openRecords(nc, BUCKET),
     /** Starts a node and stops it again. */
-    formatAtStart: async (partitions = 2) => {
+    featuresAtStart: async (partitions = 2) => {
       const node = await start(partitions);
-      const found = formatOf(node);
+      const found = featureCount(node);
       await node.stop(0);
       return found;
     },
-    joinAsOlder: async (features: string) => {
+    joinAsOlder: async () => {
       const member = await openNatsCoordinator({
         nc,
         id: 'older',
-        about: () => ({ host: 'old-host', role: 'gateway', features }),
+        about: () => ({ host: 'old-host', role: 'gateway', features: OLDER_FEATURES }),
         bucket: BUCKET,
         replicas: 1,
         clock: new SystemClock(),
@@ -76,81 +79,61 @@ async function setUp() {
 describe.skipIf(natsMissing !== undefined)("a cluster's format", { timeout: 120_000 }, () => {
   it('is the newest on each of the nodes that start a new cluster together', async () => {
     const { start, migrations } = await setUp();
-    const check = async () => formatOf(await start());
-    expect(await Promise.all([check(), check(), check()])).toEqual([14, 14, 14]);
+    const check = async () => featureCount(await start());
+    expect(await Promise.all([check(), check(), check()])).toEqual([ALL, ALL, ALL]);
     expect(migrations()).toBe(0);
   });
 
-  it('is the newest if the first leader ended before it had chosen, and the next starts beside 0.7.0', async () => {
-    const { formatAtStart, records, joinAsOlder, migrations } = await setUp();
-    await formatAtStart(1);
+  it('is the newest if the first leader ended before it had chosen', async () => {
+    const { featuresAtStart, records, migrations } = await setUp();
+    await featuresAtStart(1);
     await records.cluster.update((known) => ({ ...known!, isNew: true }));
-    await joinAsOlder(FEATURES_0_7);
-    expect([await formatAtStart(), migrations()]).toEqual([14, 0]);
+    expect([await featuresAtStart(), migrations()]).toEqual([ALL, 0]);
   });
 
-  it("is migrated once to that of 0.7.0, in spite of a killed node's heartbeat", async () => {
-    const { start, formatAtStart, leaveHeartbeat, migrations, lose } = await setUp();
-    expect(await formatAtStart(1)).toBe(0);
+  it("is migrated once, in spite of a killed node's heartbeat", async () => {
+    const { start, featuresAtStart, leaveHeartbeat, migrations, lose, records } = await setUp();
+    expect(await featuresAtStart(1)).toBe(WITH_ONE_PARTITION);
     await leaveHeartbeat();
     const nodes = await Promise.all([start(), start()]);
-    expect(nodes.map(formatOf)).toEqual([14, 14]);
+    expect(nodes.map(featureCount)).toEqual([ALL, ALL]);
     // A standby that still has one partition must not take over, although no channel is outside the controller.
     expect(partitionCountIn(nodes[0].broker.registry)).toBe(2);
+    await expect
+      .poll(() => records.cluster.read(), PATIENT)
+      .toMatchObject({ keySpace: 2, numbersCalls: true });
     await Promise.all(nodes.map((node) => node.stop(0)));
     await lose(CONTROLLER_STREAMS);
-    expect([await formatAtStart(), migrations()]).toEqual([14, 1]);
+    expect([await featuresAtStart(), migrations()]).toEqual([ALL, 1]);
   });
 
   it('stays after a loss of the controller, also with the bucket', async () => {
-    const { start, formatAtStart, lose } = await setUp();
-    await formatAtStart();
+    const { start, featuresAtStart, lose } = await setUp();
+    await featuresAtStart();
     await lose([...CONTROLLER_STREAMS, `KV_${BUCKET}`]);
-    expect(await formatAtStart()).toBe(14);
+    expect(await featuresAtStart()).toBe(ALL);
     await lose(CONTROLLER_STREAMS);
     const node = await start(3);
-    expect([formatOf(node), keySpaceOf(node.broker.registry)]).toEqual([14, 2]);
+    expect([featureCount(node), keySpaceOf(node.broker.registry)]).toEqual([ALL, 2]);
   });
 });
 
 describe.skipIf(natsMissing !== undefined)('a node that starts', { timeout: 120_000 }, () => {
-  it.each([
-    ['0.6.0', 1, FEATURES_0_6, 'a release before 0.7.0 (older on old-host). Upgrade every node to 0.7.0'],
-    ['0.7.0', 2, FEATURES_0_7, 'Set NATS_PARTITIONS=1. Or stop all nodes'],
-  ])(
-    'beside %s with NATS_PARTITIONS=%i refuses a cluster of one partition, and writes nothing',
-    async (_release, partitions, features, advice) => {
-      const { start, formatAtStart, joinAsOlder, contents } = await setUp();
-      await formatAtStart(1);
-      await joinAsOlder(features);
+  it.each([1, 2])(
+    'with %i partitions refuses a node that is older than the previous release, and writes nothing',
+    async (partitions) => {
+      const { start, featuresAtStart, joinAsOlder, contents } = await setUp();
+      await featuresAtStart(partitions);
+      const older = await joinAsOlder();
       const before = await contents();
-      await expect(start(partitions)).rejects.toThrow(advice);
+      await expect(start(partitions)).rejects.toThrow(
+        'it has nodes of a release before 0.8.0 (older on old-host). Upgrade every node to 0.8.0 first, or stop all nodes',
+      );
       expect(await contents()).toEqual(before);
+      await older.close();
+      await start(partitions);
     },
   );
-});
-
-describe.skipIf(natsMissing !== undefined)('polymq cluster finalize', { timeout: 120_000 }, () => {
-  it('finds a migrated cluster finalized, as the inventory says too', async () => {
-    const { start, formatAtStart, records } = await setUp();
-    await formatAtStart(1);
-    const node = await start();
-    const run = (...args: string[]) => runCli(node, ['cluster', ...args]);
-    expect(JSON.parse((await run('status', '--json')).out)).not.toHaveProperty('pendingUpgrade');
-    expect(await run('finalize', '--json')).toMatchObject({
-      code: 0,
-      out: '{"outcome":"already-finalized"}\n',
-    });
-    await expect
-      .poll(() => records.cluster.read(), PATIENT)
-      .toMatchObject({ keySpace: 2, numbersCalls: true });
-  });
-
-  it('changes nothing in a cluster with one partition', async () => {
-    const node = await (await setUp()).start(1);
-    expect((await runCli(node, ['cluster', 'finalize'])).out).toContain('nothing to finalize');
-    expect(formatOf(node)).toBe(0);
-  });
 });
 
 it.skipIf(natsMissing !== undefined)(
