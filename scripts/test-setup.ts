@@ -170,5 +170,5 @@ await background;
 lookAgain();
 for (const { name, found } of foreignTools(extended))
   console.log(`${name}: ${found ?? 'missing; its tests are skipped'}`);
-console.log(`The current release: ${release ?? 'not in the git history; the upgrade test is skipped'}`);
+console.log(`The previous release: ${release ?? 'not in the git history; the upgrade test is skipped'}`);
 process.exitCode = isCached ? 0 : 1;

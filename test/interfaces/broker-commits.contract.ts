@@ -29,11 +29,6 @@ export function commitsContract(f: Fixture): void {
   const unpark = (...sequences: number[]): Promise<readonly Delivery[]> =>
     f.broker.receiveParked({ channel: queue, sequences, dispatchMode: LEASE });
 
-  it('refuses a commit until the store uses the feature', async () => {
-    await f.create(queue);
-    await expect(f.broker.commit({ sends: [message('1')] })).rejects.toMatchObject({ kind: 'precondition' });
-  });
-
   describe('commits', () => {
     it('settles, cancels and sends together, with delays, duplicates and copies', async () => {
       const targets = ['a', 'b', 'c', 'd'].map(on);

@@ -18,7 +18,6 @@ import { aboutBlocked } from '../../cluster/partitions/reports.ts';
 import { NodeProblems } from '../../cluster/problems.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
-import { supports } from '../../journal/jetstream/compat/index.ts';
 import {
   journalNames,
   natsStreamNames,
@@ -107,9 +106,10 @@ export async function examineCluster(
   // An existing cluster is read as it is, whatever NATS_PARTITIONS says.
   const partitions = parts.mustExist === true ? 0 : planned.nats.partitions;
   const streams = await planClusterStreams({ nc, config: planned, partitions, problems, clock, log });
-  // After JetStream has answered, because a server reports its settings only then. An export must get the data out of any
-  // NATS, and a node that has served must not stay away because one server was restarted with other settings.
-  if (parts.mustExist !== true && parts.isPatient !== true) await requireSafeNats(nc, parts.config);
+  // After JetStream has answered, because a server reports its settings only then. A node that has served must not stay away because
+  // one server was restarted with other settings, and an export must get the data out of servers that do not sync.
+  if (parts.isPatient !== true)
+    await requireSafeNats(nc, parts.config, parts.mustExist === true ? 'version' : 'version and sync');
   const config = keepingPartitions(planned, streams.partitionsFound);
   const records = await openRecords(nc, bucketName(parts.config));
   await requireFit(records, { ...parts, config });
@@ -135,7 +135,7 @@ export async function joinCluster(parts: JoinParts): Promise<Cluster> {
       about: () => announce({ ...about(), ...problems.about(), ...aboutBlocked(guard.blocked) }),
       bucket: bucketName(parts.config),
       streams: streamNames(config),
-      witnessCandidates: () => (partitions > 0 ? witnessCandidates(nc, config) : []),
+      witnessCandidates: () => (partitions > 0 ? witnessCandidates(config) : []),
       problems,
       bytesMax: streams.bucketBytes,
       replicas: nats.replicas,
@@ -215,9 +215,8 @@ function streamNames({ nats }: Config): readonly string[] {
     .flatMap(({ stream, checkpoints }) => [stream, checkpoints]);
 }
 
-/** With an older server, a refused compare-and-set can make the replicas differ. */
-function witnessCandidates(nc: NatsConnection, { nats }: Config): readonly WitnessCandidate[] {
-  if (nats.replicas < 3 || !supports(nc.info?.version, 'safeRejection')) return [];
+function witnessCandidates({ nats }: Config): readonly WitnessCandidate[] {
+  if (nats.replicas < 3) return [];
   return upTo(nats.partitions)
     .map((partition) => journalNames(nats.name, partition))
     .map(({ checkpoints, witness }) => ({ stream: checkpoints, prefix: witness }));

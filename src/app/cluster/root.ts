@@ -13,7 +13,6 @@ import type { Opened } from '../../cluster/partitions/replica.ts';
 import type { Address, Connector } from '../../connectors/kit/connector.ts';
 import { featureChanges, recordFeatures } from '../../cluster/catalog/record-features.ts';
 import { openBroker } from '../../core/broker.ts';
-import type { OwnBroker } from '../../core/own-broker.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { MessageEvents } from '../../core/ports/observer.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';

@@ -7,7 +7,6 @@ export const BUCKET_BYTES = 8 << 20;
 /** The part of JetStream's account information that is used here. A limit of -1 means unlimited. */
 export interface AccountTier {
   readonly storage: number;
-  /** Not reported by NATS 2.9. */
   readonly reserved_storage?: number;
   readonly streams: number;
   readonly limits: {

@@ -79,7 +79,7 @@ export function writeAt(
 }
 
 /**
- * Whether a compare-and-set failed because the revision differed or, since NATS 2.11, because another write to the key
+ * Whether a compare-and-set failed because the revision differed or because another write to the key
  * was in progress.
  */
 export function isConflict(error: unknown): boolean {

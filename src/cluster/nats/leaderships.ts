@@ -90,7 +90,7 @@ export class Leaderships {
     const name = nameInLeadershipKey(entry.key);
     const stored = { ...leadershipRecordOf(entry), revision: entry.revision };
     this.#seen.set(name, stored);
-    // Another node may take over a leadership that this node holds, because NATS 2.9 can accept a renewal together with
+    // Another node may take over a leadership that this node holds, because NATS can accept a renewal together with
     // the write that ends the lease.
     const held = this.#held.get(name);
     // This node recognizes its own record by content, because the replica that reports it may number revisions
@@ -156,7 +156,7 @@ export class Leaderships {
     const isFree = owner === undefined || owner === self;
     if (!isFree && !(await members.end(holderOf(owner, before.term, revision)))) return undefined;
     const stored = { ...record, revision: await writeAt(kv, { key: leadershipKey(name), revision }, record) };
-    // NATS 2.9 may accept two simultaneous writes. Read the key again, so that the earlier writer withdraws before it
+    // NATS may accept two simultaneous writes. Read the key again, so that the earlier writer withdraws before it
     // fences the journal.
     const isLast = (await this.#read(name)).revision <= stored.revision;
     return isLast && stored.term === lease.term ? this.#hold(name, stored) : undefined;

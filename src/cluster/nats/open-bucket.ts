@@ -49,10 +49,7 @@ function keepConsumersInMemory(bucket: Bucket): void {
   bucket._buildCC = (...args) => ({ ...configure(...args), mem_storage: true });
 }
 
-/**
- * Deletes the markers one by one. A purge is unsafe: a NATS 2.9 replica that restarts would repeat it on all keys, and
- * lose the epochs of the leaderships.
- */
+/** Deletes the markers that members have left long ago. */
 export async function removeOldDeleteMarkers(kv: KV, { nc, bucket, clock }: BucketOptions): Promise<void> {
   const { streams } = await jetstreamManager(nc, { timeout: REQUEST_TIMEOUT_MS, checkAPI: false });
   for await (const { operation, created, revision } of await kv.history({ key: memberKey('>') })) {

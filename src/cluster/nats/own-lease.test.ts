@@ -162,7 +162,7 @@ describe('a node lease', () => {
     expect((await rig.acquire(one))?.epoch).toBe(3);
   });
 
-  it('does not begin a leadership when NATS 2.9 accepted a competing write right after its own', async () => {
+  it('does not begin a leadership when NATS accepted a competing write right after its own', async () => {
     const rig = new Rig();
     const one = await rig.member('one');
     const create = one.client.create.bind(one.client);
@@ -173,7 +173,7 @@ describe('a node lease', () => {
     expect(await rig.acquire(one)).toBeUndefined();
   });
 
-  it('loses a leadership that the bucket gives to another node, as NATS 2.9 may do during a renewal', async () => {
+  it('loses a leadership that the bucket gives to another node, as NATS may do during a renewal', async () => {
     const rig = new Rig();
     const leadership = await rig.acquire(await rig.member('one'));
     rig.bucket.write(leadershipKey('p'), JSON.stringify({ owner: 'two', term: 1, epoch: 2 }));

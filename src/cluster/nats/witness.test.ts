@@ -33,15 +33,6 @@ describe('a node lease with a witness', () => {
     }
   });
 
-  it('is not extended while a node of an older release is a member', async () => {
-    const { rig, heldForMs } = await cluster();
-    rig.hasWitnesses = false;
-    await rig.member('older');
-    await rig.pass(times.beatMs);
-    rig.bucket.hasNoLeader = true;
-    expect(await heldForMs(times.leaseMs * 2)).toBeLessThan(times.leaseMs);
-  });
-
   it('is taken over one lease after a crash, also by nodes that compete', async () => {
     const { rig, one, two } = await cluster();
     await rig.member('three');

@@ -199,7 +199,7 @@ export class ControllerElection {
   }
 
   /**
-   * Whether it is this follower's turn to ask for the leadership. Followers line up by their ids, because NATS 2.9 may grant
+   * Whether it is this follower's turn to ask for the leadership. Followers line up by their ids, because NATS may grant
    * two simultaneous requests, and then both nodes lose the leadership.
    */
   async #isNextInLine({ coordinator, monotonicMs }: ElectionParts, followers: string[]): Promise<boolean> {

@@ -253,7 +253,7 @@ export class Checkpoints {
   /**
    * Writes this leader's head after the one at sequence `before`.
    *
-   * NATS 2.9 may accept two compare-and-set writes that expect the same head. If the other one is the previous
+   * NATS may accept two compare-and-set writes that expect the same head (docs/adr/0024). If the other one is the previous
    * leader's, that leader considers its checkpoint listed and removes the entries before it. So a second head is
    * written, which NATS accepts only after all concurrent heads are stored. If there is such a head, its list is
    * adopted in a third.
@@ -309,8 +309,7 @@ export class Checkpoints {
     const found = await lastOnAnyReplica(stream, subject, shown);
     const isNewer = found !== undefined && found !== shown;
     const newer = isNewer ? await byVote({ stream, clock: this.#clock }, found) : undefined;
-    if (newer?.subject === subject && (shown !== undefined || stream.replicasMayReject !== true))
-      return newer;
+    if (newer?.subject === subject) return newer;
     if (shown !== undefined || stream.mayDiffer !== true) return shown;
     if (found === undefined && (await stream.lastSeq()) === 0) return undefined;
     const head = await stream.last(subject);

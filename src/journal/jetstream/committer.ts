@@ -132,8 +132,7 @@ export class Committer {
     try {
       batch.seq = await stream.publish(names.extent(batch.subject), message, { lastSeq: seq - 1 });
       if (batch.seq === seq) batch.state = 'stored';
-      // An old NATS server does not check the expected sequence. A message in between may be another writer's fencing
-      // record.
+      // Do not rely on the server's check alone. A message in between may be another writer's fencing record.
       else this.#awaitGapCheck(batch);
     } catch (error) {
       batch.state = error instanceof PublishError ? error.failure : 'unknown';

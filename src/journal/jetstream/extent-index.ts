@@ -102,21 +102,16 @@ export class ExtentIndex {
     return { first: extent, last: extent };
   }
 
-  /** Removes the extents `first` to `last` inclusive from the index, and returns the sequences of their messages. */
-  drop(first: number, last: number): readonly number[] {
-    const seqs: number[] = [];
+  /** Removes the extents `first` to `last` inclusive from the index. */
+  drop(first: number, last: number): void {
     for (let number = first; number <= last; number++) {
       const extent = this.#extents.get(number);
       if (extent === undefined) continue;
       this.bytes -= extent.bytes;
-      extent.seqs.forEach((seq, i) => {
-        for (let n = 0; n < (extent.counts?.[i] ?? 1); n++) seqs.push(seq + n);
-      });
       this.#detailed.delete(extent);
       this.#extents.delete(number);
     }
     this.#spans.delete(first);
-    return seqs;
   }
 
   encode(): Uint8Array {

@@ -363,11 +363,11 @@ export class JetStreamJournal implements Journal {
     const { oldest } = this.#checkpoints;
     this.#discarded = this.#discarded.filter(({ first, last, after }) => {
       if (after > committed || (last + 1) * this.extentBytes > oldest) return true;
-      const seqs = this.#index.drop(first, last);
+      this.#index.drop(first, last);
       this.#reader.forget(first * this.extentBytes, (last + 1) * this.extentBytes);
       for (let extent = first; extent <= last; extent++) this.#discardRequested.delete(extent);
       this.#leftovers = this.#leftovers.filter((extent) => extent !== first);
-      this.#purge(first, seqs);
+      this.#purge(first);
       return false;
     });
   }
@@ -376,11 +376,11 @@ export class JetStreamJournal implements Journal {
    * The purge needs no fencing and may happen at any later time: the log records that nothing refers to the extent, and
    * extents are never reused.
    */
-  #purge(extent: number, seqs: readonly number[]): void {
+  #purge(extent: number): void {
     const { stream, names, log } = this.#parts;
     this.#purging = this.#purging.then(async () => {
       try {
-        await stream.purge(names.extent(extent), undefined, seqs);
+        await stream.purge(names.extent(extent));
       } catch (error) {
         // `extents` lists it again, so the core will discard it again.
         this.#leftovers.push(extent);

@@ -163,7 +163,7 @@ export class LogReader {
    * record that was not read, whose writer's messages were then wrongly skipped.
    */
   #applyFencingRecord(seq: number, header: GroupHeader): void {
-    // Naming an older record is allowed. NATS 2.9 checks a subject's last sequence before pending writes are stored, so
+    // Naming an older record is allowed. NATS may check a subject's last sequence before pending writes are stored, so
     // two concurrent records can name the same predecessor.
     if (header.epoch > this.#epoch) throw missingMessages(seq);
     // A fencing record voids messages only if it names the record directly before it. Otherwise its writer had missed

@@ -2,7 +2,6 @@
 import type { PeerInfo, StreamInfo } from '@nats-io/jetstream';
 import { createInbox, type NatsConnection, type RequestOptions } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.ts';
-import { supports } from './compat/index.ts';
 import type { ReplicaProbes } from './damage-watch.ts';
 import { unlessOverdue } from './hedging.ts';
 import type { Query, StoredMessage } from './stream.ts';
@@ -24,7 +23,6 @@ interface ProbeParts extends StreamAddress {
   readonly subject: string;
   readonly clock: Clock;
   readonly info: () => Promise<StreamInfo>;
-  readonly fromLeader: (seq: number) => Promise<StoredMessage | undefined>;
 }
 
 /** The last traced read of each connection. They take turns, because NATS may allow only one spare subscription. */
@@ -64,7 +62,6 @@ export function replicaProbes(parts: ProbeParts): ReplicaProbes {
       return leader !== undefined && replicas.every(isCaughtUp);
     },
     findLacking: (seq) => {
-      if (!supports(nc.info?.version, 'messageTracing')) return findByElimination(parts, seq);
       const found = Promise.allSettled([lastTrace.get(nc)]).then(() => findByTrace(parts, seq));
       lastTrace.set(nc, found);
       return found;
@@ -92,13 +89,4 @@ async function findByTrace(parts: ProbeParts, seq: number): Promise<string | und
   } finally {
     reports.unsubscribe();
   }
-}
-
-/** Without tracing, only the stream's leader can be told from the others. */
-async function findByElimination(parts: ProbeParts, seq: number): Promise<string | undefined> {
-  if ((await directGet(parts, { seq })) !== undefined) return undefined;
-  const { leader, replicas = [] } = (await parts.info()).cluster ?? {};
-  if ((await parts.fromLeader(seq)) === undefined) return leader;
-  const followers = replicas.map(({ name }) => name).sort();
-  return `${followers.join(' or ')} (NATS before 2.11 does not say which: compare their files)`;
 }

@@ -17,7 +17,6 @@ import type { NatsConnection } from '@nats-io/transport-node';
 import { realTime, type Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { BrokerError } from '../../core/errors.ts';
-import { supports, withWorkarounds, type ServerStream } from './compat/index.ts';
 import { withCompression } from './compression.ts';
 import { DamageWatch, type ProblemList } from './damage-watch.ts';
 import { avoidingSilentReplicas, hedged, unlessOverdue, type HedgingParts } from './hedging.ts';
@@ -36,11 +35,6 @@ const REQUEST_TIMEOUT_MS = 2_000;
 /** JetStream's error codes for a stream, an account or a server that is out of space. */
 const FULL: ReadonlySet<number> = new Set([10077, 10002, 10047, 10023, 10028, 10122]);
 
-/**
- * JetStream's error codes for "no such sequence" and "delete failed". A replicated stream reports the first as the
- * second.
- */
-const NOT_DELETED: ReadonlySet<number> = new Set([10043, 10057]);
 /** JetStream's error code while its servers have no leader. */
 const TEMPORARILY_UNAVAILABLE = 10008;
 /**
@@ -86,7 +80,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
         num_replicas: replicas,
         allow_direct: true,
         discard: DiscardPolicy.New,
-        ...(supports(nc.info?.version, 'smallBlocks') ? SMALL_BLOCKS : {}),
+        ...SMALL_BLOCKS,
         ...(bytesMax === undefined ? {} : { max_bytes: bytesMax }),
       });
     } catch (refused) {
@@ -101,8 +95,7 @@ export async function openNatsStream(options: NatsStreamOptions): Promise<Fenced
       );
     }
   }
-  const stream = withWorkarounds(new NatsStream(options, jsm, info), options.clock);
-  return withCompression(stream, options.compresses === true);
+  return withCompression(new NatsStream(options, jsm, info), options.compresses === true);
 }
 
 /** Whether a request failed because NATS has no such stream. */
@@ -135,11 +128,9 @@ async function infoOf(jsm: JetStreamManager, name: string): Promise<StreamInfo |
   }
 }
 
-class NatsStream implements ServerStream {
+class NatsStream implements FencedStream {
   readonly payloadBytesMax: number;
   readonly mayDiffer: boolean;
-  readonly isReplicated: boolean;
-  readonly isBounded: boolean;
   readonly get: FencedStream['get'];
   readonly #hedging: HedgingParts;
   readonly #damage: DamageWatch;
@@ -152,10 +143,8 @@ class NatsStream implements ServerStream {
   constructor(options: NatsStreamOptions, jsm: JetStreamManager, { config }: StreamInfo) {
     const { nc } = options;
     this.#nc = nc;
-    this.isBounded = config.max_bytes > 0;
-    this.isReplicated = config.num_replicas > 1;
-    // In every NATS version, a power failure or a damaged file can leave one replica with other messages (docs/adr/0024).
-    this.mayDiffer = this.isReplicated;
+    // A power failure or a damaged file can leave one replica with other messages (docs/adr/0024).
+    this.mayDiffer = config.num_replicas > 1;
     this.#jsm = jsm;
     this.#js = jetstream(nc, { timeout: REQUEST_TIMEOUT_MS });
     this.#name = config.name;
@@ -164,13 +153,9 @@ class NatsStream implements ServerStream {
     const fromLeader: FencedStream['get'] = (seq) => this.#askLeader({ seq });
     this.get = avoidingSilentReplicas(this.#hedging, (seq) => this.#askAny({ seq }), fromLeader);
     const clock = realTime(options.clock);
-    const probes = replicaProbes({ ...options, clock, fromLeader, info: () => this.#info() });
+    const probes = replicaProbes({ ...options, clock, info: () => this.#info() });
     this.#damage = new DamageWatch({ ...options, clock, probes });
-    if (this.isReplicated) this.#leader = new StreamLeader({ nc, clock, name: config.name });
-  }
-
-  get serverVersion(): string | undefined {
-    return this.#nc.info?.version;
+    if (this.mayDiffer) this.#leader = new StreamLeader({ nc, clock, name: config.name });
   }
 
   publish(subject: string, payload: Uint8Array, expected: Expected): Promise<number> {
@@ -210,7 +195,7 @@ class NatsStream implements ServerStream {
   }
 
   reportMissing(seq: number): void {
-    if (this.isReplicated) this.#damage.report(seq);
+    if (this.mayDiffer) this.#damage.report(seq);
   }
 
   /** Cheaper than asking the leader, whose answer is base64-encoded. */
@@ -223,7 +208,7 @@ class NatsStream implements ServerStream {
    * have it.
    */
   async next(seq: number): Promise<StoredMessage | undefined> {
-    return this.find('>', seq);
+    return hedged(this.#hedging, () => this.#askLeader({ seq, next_by_subj: '>' }));
   }
 
   async last(subject: string): Promise<StoredMessage | undefined> {
@@ -251,18 +236,6 @@ class NatsStream implements ServerStream {
     if (below !== undefined && below <= 1) return;
     const bound = below === undefined ? {} : { seq: below };
     await orUnavailable(this.#jsm.streams.purge(this.#name, { filter: subject, ...bound }));
-  }
-
-  find(subject: string, seq: number): Promise<StoredMessage | undefined> {
-    return hedged(this.#hedging, () => this.#askLeader({ seq, next_by_subj: subject }));
-  }
-
-  async remove(seq: number): Promise<void> {
-    try {
-      await this.#jsm.streams.deleteMessage(this.#name, seq, false);
-    } catch (error) {
-      if (!(error instanceof JetStreamApiError && NOT_DELETED.has(error.code))) throw requestFailed(error);
-    }
   }
 
   async subjects(): Promise<readonly string[]> {

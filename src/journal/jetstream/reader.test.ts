@@ -121,7 +121,8 @@ it('finds every message of a thinned index, in order with one request each, and 
     written.length,
   );
   for (const one of written) expect(await requestsFor([one])).toBeLessThan(16);
-  expect(index.drop(0, 0)).toEqual([...messages.keys()]);
+  index.drop(0, 0);
+  expect([index.bytes, index.find(0)]).toEqual([0, undefined]);
 });
 
 it('finds a message although the wrong replica leads, and answers fifteen other reads in a row', async () => {

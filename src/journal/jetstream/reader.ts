@@ -20,7 +20,7 @@ const AHEAD = 3;
 /** Attempts for a fetch that gets no answer. They are few because the caller tries again later. */
 const TRIES = 5;
 /**
- * The number of wrong answers after which a message counts as lost. Replicas of NATS 2.9 may differ after their leader
+ * The number of wrong answers after which a message counts as lost. Replicas may differ after their leader
  * changes. If the wrong replica leads, only half of the reads can succeed, and a third of those reach it too. That
  * leaves one chance in 43 million to miss a stored message.
  */

@@ -6,7 +6,7 @@ import { keepLeaderPlaced } from './placement.ts';
 import { StreamLeader } from './stream-leader.ts';
 
 /** A stream on the servers `own`, `other` and `third`, seen through `own`. */
-function rig(version = '2.12.0') {
+function rig() {
   const clock = new ManualClock();
   const pass = (ms: number) => passTime(clock, ms, ms > 1_000 ? 250 : 5);
   const stream = { leader: 'other', since: clock.now() - 60_000, lag: 0, isDenied: false, ownMessages: 5 };
@@ -29,7 +29,7 @@ function rig(version = '2.12.0') {
     Object.assign(stream, { leader: preferred, since: clock.now() });
     return { json: () => ({ success: true }) };
   };
-  const nc = { info: { version, server_name: 'own' }, request } as unknown as NatsConnection;
+  const nc = { info: { server_name: 'own' }, request } as unknown as NatsConnection;
   const leader = new StreamLeader({ nc, name: 'stream', clock });
   const place = () => keepLeaderPlaced({ placeLeader: () => leader.place() }, clock);
   return { stream, stepDowns, leader, place, clock, pass };
@@ -76,15 +76,12 @@ describe("a stream's NATS leader", () => {
     expect(stepDowns.filter((server) => server === 'own')).toHaveLength(7);
   });
 
-  it.each([
-    ['without the permission', '2.12.0', 1],
-    ['with an old NATS', '2.9.10', 0],
-  ])('stays %s', async (_when, version, requests) => {
-    const { stream, stepDowns, place, pass } = rig(version);
+  it('stays without the permission', async () => {
+    const { stream, stepDowns, place, pass } = rig();
     stream.isDenied = true;
     place();
     await pass(600_000);
-    expect(stepDowns).toHaveLength(requests);
+    expect(stepDowns).toHaveLength(1);
   });
 
   it('ends the wait for an unanswered publish when it changes, and not before', async () => {

@@ -3,7 +3,6 @@ import type { StreamInfo } from '@nats-io/jetstream';
 import { PermissionViolationError, type NatsConnection } from '@nats-io/transport-node';
 import type { Clock } from '../../base/clock.ts';
 import { realSleep, within } from '../../base/within.ts';
-import { supports } from './compat/index.ts';
 import { isCaughtUp } from './nats-replicas.ts';
 import { PublishError, type Placed } from './stream.ts';
 
@@ -68,7 +67,6 @@ export class StreamLeader {
   /** Sends a publish, which waits while this node moves the leader. */
   publish(send: () => Promise<number>): Promise<number> {
     if (this.#moving !== undefined) return this.#moving.then(() => this.publish(send));
-    if (!this.#isSupported) return send();
     return new Promise((resolve, reject) => {
       const answer = send();
       this.#inFlight.set(answer, { sentAt: this.#parts.clock.now(), reject });
@@ -84,7 +82,7 @@ export class StreamLeader {
     const { nc, name } = this.#parts;
     const server = nc.info?.server_name;
     if (server === undefined) return 'later';
-    if (!this.#isSupported || denied.has(nc)) return 'settled';
+    if (denied.has(nc)) return 'settled';
     const state = await serverStateIn(nc, name);
     if (state === 'leads' || state === 'absent') return 'settled';
     if (state !== 'current') return 'later';
@@ -97,10 +95,6 @@ export class StreamLeader {
       this.#moving = undefined;
       moved.resolve();
     }
-  }
-
-  get #isSupported(): boolean {
-    return supports(this.#parts.nc.info?.version, 'leaderPlacement');
   }
 
   /**

@@ -22,10 +22,7 @@ export class PublishError extends Error {
 }
 
 export interface Expected {
-  /**
-   * The expected last sequence of the stream. On a mismatch the message is rejected, or, with an old NATS server,
-   * stored anyway. The caller must therefore check the sequence that `publish` returns.
-   */
+  /** The expected last sequence of the stream. On a mismatch the message is rejected. */
   readonly lastSeq?: number;
   /** The expected last sequence of the message's subject, or 0 for none. On a mismatch the message is rejected. */
   readonly lastSubjectSeq?: number;
@@ -50,8 +47,6 @@ export interface FencedStream {
    * message with `byVote` before relying on it.
    */
   readonly mayDiffer?: boolean;
-  /** Whether every replica checks the condition "no message on this subject" by itself, as before NATS 2.12. */
-  readonly replicasMayReject?: boolean;
   /**
    * Resolves with the sequence once the message is stored as safely as the stream allows. Rejects only with
    * `PublishError`.
@@ -72,11 +67,8 @@ export interface FencedStream {
   last(subject: string): Promise<StoredMessage | undefined>;
   /** Returns a lower bound for the stream's last sequence. */
   lastSeq(): Promise<number>;
-  /**
-   * Removes the messages of a subject, which may end in `>`: all of them, or those before sequence `below`. `known`
-   * lists some of their sequences, which saves look-ups if they must be deleted one by one.
-   */
-  purge(subject: string, below?: number, known?: readonly number[]): Promise<void>;
+  /** Removes the messages of a subject, which may end in `>`: all of them, or those before sequence `below`. */
+  purge(subject: string, below?: number): Promise<void>;
   /** Lists the subjects that hold messages, as far as the answering server knows. */
   subjects(): Promise<readonly string[]>;
   /** Returns the stream's free space, or undefined if neither the stream nor its account has a limit. */
@@ -93,7 +85,6 @@ export function decorated(stream: FencedStream, changed: Partial<FencedStream>):
   return {
     payloadBytesMax: stream.payloadBytesMax,
     mayDiffer: stream.mayDiffer === true,
-    replicasMayReject: stream.replicasMayReject === true,
     publish: (subject, payload, expected) => stream.publish(subject, payload, expected),
     get: (seq) => stream.get(seq),
     sample: (query, timeoutMs) => stream.sample(query, timeoutMs),
@@ -101,7 +92,7 @@ export function decorated(stream: FencedStream, changed: Partial<FencedStream>):
     next: (seq) => stream.next(seq),
     last: (subject) => stream.last(subject),
     lastSeq: () => stream.lastSeq(),
-    purge: (subject, below, known) => stream.purge(subject, below, known),
+    purge: (subject, below) => stream.purge(subject, below),
     subjects: () => stream.subjects(),
     freeBytes: () => stream.freeBytes(),
     placeLeader: async () => stream.placeLeader?.() ?? 'settled',

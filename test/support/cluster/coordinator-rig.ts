@@ -15,7 +15,7 @@ export class Rig {
   readonly bucket = new SimulatedBucket(this.time);
   /** Stands for the streams that witness node leases. */
   readonly witness = new SimulatedBucket(this.time);
-  /** Whether the members that join from now on know witnesses. */
+  /** Whether the members that join from now on use witnesses. */
   hasWitnesses = false;
   /** What any member reports. */
   readonly problems = new NodeProblems();

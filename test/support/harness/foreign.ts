@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { supports } from '../../../src/journal/jetstream/compat/features.ts';
+import { isSupportedNats } from '../../../src/app/cluster/safe-nats.ts';
 import {
   AMQP10_JARS,
   AVRO_JARS,
@@ -181,7 +181,7 @@ export function mosquittoServer(): string | undefined {
 export function natsServer(): string | undefined {
   if (existsSync(CURRENT_NATS.path)) return CURRENT_NATS.path;
   const path = program('nats-server');
-  return path !== undefined && supports(natsVersion(path), 'safeRejection') ? path : undefined;
+  return path !== undefined && isSupportedNats(natsVersion(path) ?? '') ? path : undefined;
 }
 
 /** The NATS server on `PATH`, if it is 2.9, as in Debian 12. Tests check that a node refuses it. */

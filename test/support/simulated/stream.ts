@@ -64,8 +64,8 @@ export class SimulatedStream {
   behindShare = 0;
   #behind: Replica | undefined;
   /**
-   * Behaves as the journal's stream does before NATS 2.12: the expected last sequence is not checked, and replicas may
-   * differ.
+   * Does not check the expected last sequence, and lets replicas differ. So the stream gets the void messages that
+   * old servers have left in stored journals.
    */
   isOld = false;
   /** Replicas may differ, in any NATS version. */
@@ -219,10 +219,6 @@ export class SimulatedConnection implements FencedStream {
 
   get mayDiffer(): boolean {
     return this.#stream.isOld || this.#stream.isReplicated;
-  }
-
-  get replicasMayReject(): boolean {
-    return this.#stream.isOld;
   }
 
   /** Simulates the death of the process. What it has sent may still arrive, but it gets no replies. */

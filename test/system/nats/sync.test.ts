@@ -1,7 +1,8 @@
 // A node refuses a NATS that would lose confirmed messages.
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { builtRelease, RELEASE_BEFORE_FINALIZE } from '../../../scripts/build-release.ts';
+import { builtRelease, RELEASE } from '../../../scripts/build-release.ts';
 import { bodiesIn } from '../../support/broker/backups.ts';
 import { spawnBroker, UNOPTIMIZED } from '../../support/broker/process.ts';
 import { runStoreCommand } from '../../support/broker/store-command.ts';
@@ -14,7 +15,7 @@ import { freePorts } from '../../support/harness/free-port.ts';
 
 const SYNCING = { jetstream: 'sync_interval: always' };
 const NOT_SYNCED = /do not sync every write: n0\. Set "sync_interval: always".*STORE_SYNC=interval/;
-const TOO_OLD = /n0 has version 2\.9\..*Use NATS 2\.12 or later/;
+const TOO_OLD = /n\d has version 2\.9\..*Use NATS 2\.12 or later/;
 
 async function monitored(options: NatsOptions = {}): Promise<{ url: string; monitorUrl: string }> {
   const [port] = await freePorts(1);
@@ -87,7 +88,7 @@ describe.skipIf(natsMissing !== undefined)('a NATS that does not sync every writ
 });
 
 describe.skipIf(natsMissing !== undefined || oldNatsServer() === undefined)('NATS 2.9', () => {
-  const release = builtRelease(RELEASE_BEFORE_FINALIZE);
+  const release = builtRelease(RELEASE);
 
   it("is refused even with STORE_SYNC=interval, as the node's own server or as another", async () => {
     const [old, current] = await Promise.all([monitored({ release: 'old' }), monitored(SYNCING)]);
@@ -96,11 +97,20 @@ describe.skipIf(natsMissing !== undefined || oldNatsServer() === undefined)('NAT
   });
 
   it.skipIf(release === undefined)(
-    'gives up the messages of an earlier release to an export, and takes no import',
+    "gives up its messages to the previous release's export, and is refused by this version's export and import",
     async () => {
-      const [old, current] = await Promise.all([monitored({ release: 'old' }), monitored(SYNCING)]);
+      const [old, current] = await Promise.all([
+        startNats({ release: 'old', servers: 3 }),
+        monitored(SYNCING),
+      ]);
+      onTestFinished(() => old.stop());
       const main = join(release!, 'dist/app/main.js');
-      const environment = environmentOf(old);
+      const environment = {
+        STORE_ENGINE: 'nats',
+        NATS_URL: old.url,
+        NATS_REPLICAS: '3',
+        NATS_PARTITIONS: '2',
+      };
       const node = await spawnBroker({ folder: '', environment, main, nodeFlags: UNOPTIMIZED });
       onTestFinished(async () => {
         await node.kill();
@@ -115,12 +125,13 @@ describe.skipIf(natsMissing !== undefined || oldNatsServer() === undefined)('NAT
       await node.kill('SIGTERM');
 
       const file = exportFile();
-      expect(await runStoreCommand(environment, 'export', file)).toMatchObject({ code: 0 });
+      expect((await runStoreCommand(environment, 'export', file)).error).toMatch(TOO_OLD);
+      execFileSync(process.execPath, [main, 'store', 'export', file], { env: environment });
       const refused = await runStoreCommand({ ...environment, NATS_NAME: 'other' }, 'import', file);
       expect(refused.error).toMatch(TOO_OLD);
       expect(await runStoreCommand(environmentOf(current), 'import', file)).toMatchObject({ code: 0 });
       expect(await bodiesIn((await startNatsNode(current)).broker, 'jobs')).toEqual(['kept']);
     },
-    60_000,
+    180_000,
   );
 });

@@ -22,7 +22,7 @@ export interface ClusterRecord {
   readonly cluster: number;
   /** The streams of this many partitions have been created. */
   readonly partitions: number;
-  /** The controller's first leader has yet to choose the format (docs/adr/0087). */
+  /** The controller's first leader has yet to choose the format (docs/adr/0049). */
   readonly isNew?: true | undefined;
   /** See `JournalIdentity.keySpace`. */
   readonly keySpace?: number | undefined;

@@ -1,5 +1,4 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { IndexPages } from './index-pages.ts';
 import { BATCH_LOG, batchOf, createBatchLog, readAll } from '../../../../test/support/core/batches.ts';
 import { drain, SimulatedStore } from '../../../../test/support/simulated/store.ts';
 import { MemoryJournal } from '../../../journal/memory/index.ts';

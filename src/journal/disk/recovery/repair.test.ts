@@ -55,7 +55,7 @@ describe('verifyStore', () => {
     await open.journal.close();
     const report = await verifyStore(store.directory);
     expect(report).toMatchObject({
-      format: { format: 1, extentBytes: 4096, epoch: 1 },
+      format: { format: 18, extentBytes: 4096, epoch: 1 },
       checkpoints: [{ bytes: 5, whole: true }],
       entriesToReplay: 1,
       closed: true,

@@ -136,7 +136,7 @@ export type Cluster = {
       /** Journal messages that the node has not read yet. */ readonly lag: number;
     }>;
   }>;
-  /** Absent if a node of an older release answers. */ readonly health?: {
+  readonly health: {
     /** Whether any one node and its NATS server may fail now. */ readonly canLoseHost: "yes" | "no" | "unknown";
     /** Empty if the answer is yes. */ readonly reasons: ReadonlyArray<{
       readonly answer: "no" | "unknown";
@@ -158,10 +158,6 @@ export type Cluster = {
   /** The members that can lead no queues, because the cluster has too few partitions. Absent if there are none. */ readonly withoutWork?: {
     /** Their ids. */ readonly nodes: ReadonlyArray<string>;
     /** The value for `NATS_PARTITIONS` with which they get new queues. */ readonly partitionsAdvised: number;
-  };
-  /** Present if a node of an earlier release answers whose upgrade is not finalized. It does not affect `health`. */ readonly pendingUpgrade?: {
-    /** The command that finalizes it. */ readonly command: string;
-    /** The ids of the members to upgrade first. */ readonly olderNodes: ReadonlyArray<string>;
   };
   /** Present while the cluster serves without declarations that cannot be applied. It does not affect `health`. */ readonly skippedDeclarations?: {
     /** The id of the controller's leader, whose configuration has them. */ readonly node: string;
@@ -257,9 +253,6 @@ export type Fault = {
 };
 export type FaultList = {
   readonly faults: ReadonlyArray<Fault>;
-};
-export type Finalized = {
-  /** `not-needed` in a cluster with one partition. */ readonly outcome: "finalized" | "already-finalized" | "not-needed";
 };
 /** The event that matched, with the content of its message if the trace store still has it. */ export type FoundMessage = {
   readonly event: "published" | "enqueued" | "filtered" | "dropped" | "delivered" | "acked" | "nacked" | "lease-expired" | "dead-lettered" | "expired" | "purged" | "moved" | "fault" | "refused";
@@ -576,7 +569,7 @@ export type ProblemList = {
     };
   }>;
   /** More resources have problems. */ readonly truncated: boolean;
-  /** False if a node of the cluster has not answered, or runs an earlier release. */ readonly isComplete: boolean;
+  /** False if a node of the cluster has not answered. */ readonly isComplete: boolean;
 };
 export type Protocols = {
   /** All protocols, enabled or not. */ readonly protocols: ReadonlyArray<{
@@ -1125,7 +1118,7 @@ export type Topology = {
   /** The number of nodes before the map was cut. */ readonly total: number;
   readonly truncated: boolean;
   /** The problems that belong to no resource of the map. Those about users and connections are only for administrators. */ readonly brokerProblems?: ReadonlyArray<Problem>;
-  /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes?: number;
+  /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes: number;
 };
 export type Trace = {
   /** Oldest first. A search has them only if it found exactly one message. */ readonly events: ReadonlyArray<MessageEvent>;
