@@ -60,16 +60,16 @@ class Rig {
 }
 
 describe('checkpoints in a stream', () => {
-  it("are not reported as absent when only the stream's leader lacks the head", async () => {
+  it("are not reported as absent when the stream's leader, or every replica, lacks the head", async () => {
     const rig = new Rig();
-    rig.stream.isOld = true;
+    rig.stream.isReplicated = true;
     await rig.write(await rig.leader(1), 100);
     const seq = rig.stream.lastSeq;
     rig.stream.wrong.set(seq, { seq, subject: names.checkpoint('lost'), payload: Buffer.alloc(4) });
     rig.stream.wrongOneLeads = true;
-    await expect(rig.newest()).rejects.toThrow(/leads stream sim-checkpoint-0 is missing messages/);
-    rig.stream.wrongOneLeads = false;
     expect(await rig.newest()).toBe('state at 100');
+    rig.stream.purge(names.head);
+    await expect(rig.newest()).rejects.toThrow(/leads stream sim-checkpoint-0 is missing messages/);
   });
 
   it("are loaded and continued, whichever messages the stream's leader has lost", async () => {
