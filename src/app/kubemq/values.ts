@@ -1,5 +1,6 @@
 // The forms in which KubeMQ and its operator write values.
 import { resolve } from 'node:path';
+import { fromBase64 } from '../../base/base64.ts';
 import { tryJson } from '../../input/files/json.ts';
 import { ContentError } from '../../input/files/problem.ts';
 import { FileError, readTextFile } from '../../input/files/read-file.ts';
@@ -18,9 +19,7 @@ const GUARDING_SECTION = /(^\[{0,2}|")(api|authentication|authorization|connecto
 
 /** Undefined unless the text is base64, which may be wrapped. */
 export function decodeBase64(text: string): string | undefined {
-  return /^[A-Za-z0-9+/\r\n]+[=\r\n]*$/.test(text.trim())
-    ? Buffer.from(text, 'base64').toString()
-    : undefined;
+  return fromBase64(text.trim().replace(/[\r\n]/g, ''))?.toString();
 }
 
 function decodeJson(text: string): unknown {

@@ -1,6 +1,6 @@
 import { useMemo, useState } from 'preact/hooks';
 import type { Message } from '../api/types.ts';
-import { download, fromBase64 } from '../lib/download.ts';
+import { download } from '../lib/download.ts';
 import { bytes, count, shorten } from '../lib/format.ts';
 import { hexDump } from '../lib/hex.ts';
 import { BodyBlock } from '../ui/code.tsx';
@@ -84,7 +84,7 @@ function Decoded({ decoded }: { readonly decoded: NonNullable<Content['decoded']
 
 function Hex({ message: { body, bodyEncoding, bytes: size } }: { readonly message: Content }) {
   const bytesOf = (text: string) =>
-    bodyEncoding === 'base64' ? fromBase64(text) : new TextEncoder().encode(text);
+    bodyEncoding === 'base64' ? Uint8Array.fromBase64(text) : new TextEncoder().encode(text);
   const dump = useMemo(
     () => hexDump(bytesOf(body.slice(0, 2 * HEX_BYTES_MAX)).subarray(0, HEX_BYTES_MAX)),
     [body],

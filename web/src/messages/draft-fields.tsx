@@ -1,6 +1,5 @@
 import { useState } from 'preact/hooks';
 import type { KindPresentation, Pairs } from '../api/types.ts';
-import { toBase64 } from '../lib/download.ts';
 import { ESCAPES_HELP } from '../lib/editable-text.ts';
 import { bytes } from '../lib/format.ts';
 import { NameField } from '../resources/form-fields.tsx';
@@ -31,7 +30,12 @@ export function BodyField({
         `${file.name} has ${bytes(file.size)}, and the form takes up to ${bytes(FILE_BYTES_MAX)}.`,
       );
     change({
-      attachment: { name: file.name, body: await toBase64(file), bodyEncoding: 'base64', bytes: file.size },
+      attachment: {
+        name: file.name,
+        body: (await file.bytes()).toBase64(),
+        bodyEncoding: 'base64',
+        bytes: file.size,
+      },
     });
   };
   if (attachment !== undefined)

@@ -1,5 +1,5 @@
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { download, fromBase64 } from '../lib/download.ts';
+import { download } from '../lib/download.ts';
 import { count } from '../lib/format.ts';
 import { jsonTokens } from '../lib/json.ts';
 import { Icon } from './icon.tsx';
@@ -95,7 +95,8 @@ export function BodyBlock({
   readonly isBase64?: boolean;
 }) {
   if (text.length <= WHOLE_CHARACTERS_MAX) return <CodeBlock text={text} what={what} />;
-  const save = (): void => download(isBase64 ? 'body.bin' : 'body.txt', [isBase64 ? fromBase64(text) : text]);
+  const save = (): void =>
+    download(isBase64 ? 'body.bin' : 'body.txt', [isBase64 ? Uint8Array.fromBase64(text) : text]);
   return (
     <>
       <p class="row muted preview-note">

@@ -1,3 +1,4 @@
+import { fromCanonicalBase64 } from '../../../base/base64.ts';
 import { parseExactJson } from '../../../base/exact-json.ts';
 import { invalidArgument } from '../../../core/errors.ts';
 import type { Tags } from '../../../core/message.ts';
@@ -155,8 +156,8 @@ function fieldLike(field: FieldValue, text: string): FieldValue | undefined {
       ? { tag, value: Number(text) }
       : undefined;
   if (tag === 'x') {
-    const value = Buffer.from(text, 'base64');
-    return value.toString('base64') === text ? { tag, value } : undefined;
+    const value = fromCanonicalBase64(text);
+    return value && { tag, value };
   }
   if (tag === 'D') {
     const [, whole = '', fraction = ''] = /^(-?\d{1,10})(?:\.(\d{1,10}))?$/.exec(text) ?? [];

@@ -1,3 +1,4 @@
+import { fromBase64 } from '../../../base/base64.ts';
 import { readBodyObject } from '../../../base/body-json.ts';
 import { jsonLimitProblem } from '../../../base/json-limits.ts';
 import { isObject } from '../../../base/json.ts';
@@ -5,7 +6,6 @@ import type { Tags } from '../../../core/message.ts';
 import type { BodyDecoder } from '../../kit/decoding/body-decoder.ts';
 import { ATTRIBUTE_TAG } from '../sqs/messages/message-tags.ts';
 import { ENCODING_ATTRIBUTE } from '../sqs/messages/sqs-view.ts';
-import { fromBase64 } from '../wire/text.ts';
 
 /** No envelope has this many values. Other JSON that does would take long to parse. */
 const ENVELOPE_LIMITS = { valuesMax: 20_000, containersMax: 10_000 };

@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer';
+import { fromBase64 } from '../../../base/base64.ts';
 import { readBodyObject } from '../../../base/body-json.ts';
 import type { BrowsedMessage, Replacement } from '../../../core/browse-types.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
@@ -30,7 +31,7 @@ import {
   type MessageAttribute,
 } from '../wire/message-attributes.ts';
 import { decodeOrigin, encodeOrigin, type SqsOrigin } from '../wire/origin.ts';
-import { fromBase64, isLegalText } from '../wire/text.ts';
+import { isLegalText } from '../wire/text.ts';
 
 /** A message that SQS or SNS sent, decoded. */
 interface Draft {

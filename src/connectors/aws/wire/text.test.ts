@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { fromBase64, isLegalId, isLegalText } from './text.ts';
+import { isLegalId, isLegalText } from './text.ts';
 
 describe('legal text', () => {
   it.each([' ', '\t\n\r', 'ü😀\ud7ff\ue000\ufffd', '\u007f'])('passes %j', (text) => {
@@ -15,13 +15,5 @@ describe('ids', () => {
     expect(isLegalId('aZ9!"#$%&\'()*+,-./:;<=>?@[\\]^_`{|}~')).toBe(true);
     expect(isLegalId('x'.repeat(128))).toBe(true);
     for (const bad of ['', 'x'.repeat(129), 'a b', 'ü', 'a\n']) expect(isLegalId(bad)).toBe(false);
-  });
-});
-
-describe('base64', () => {
-  it('rejects characters outside its alphabet', () => {
-    expect(fromBase64('AAE=')).toEqual(Buffer.from([0, 1]));
-    expect(fromBase64('AAE')).toEqual(Buffer.from([0, 1]));
-    for (const bad of ['A', 'AA-_', 'AA E=', 'AAE==']) expect(fromBase64(bad)).toBeUndefined();
   });
 });

@@ -22,10 +22,3 @@ const ID = /^[A-Za-z0-9!-/:-@[-`{-~]{1,128}$/;
 export function isLegalId(text: string): boolean {
   return ID.test(text);
 }
-
-const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}(?:==)?|[A-Za-z0-9+/]{3}=?)?$/;
-
-/** Decodes standard base64, with or without padding. Returns undefined if the text is invalid. */
-export function fromBase64(text: string): Buffer | undefined {
-  return BASE64.test(text) ? Buffer.from(text, 'base64') : undefined;
-}

@@ -1,5 +1,6 @@
 // A record's key and headers as the text tags that other protocols have. docs/reference/translation.md describes the mapping.
 import { isUtf8 } from 'node:buffer';
+import { fromCanonicalBase64 } from '../../../base/base64.ts';
 import { readBodyJson } from '../../../base/body-json.ts';
 import type { RecordHeader } from '../wire/batch/record-cursor.ts';
 import { asBuffer } from '../wire/bytes.ts';
@@ -60,7 +61,7 @@ export function partsOfTags(given: Pairs, metadata: string, body: Uint8Array): T
     if (value !== undefined) tags.delete(name);
     return value;
   };
-  const key = take(KEY_TAG, (text) => Buffer.from(text)) ?? take(BINARY_KEY_TAG, fromBase64) ?? null;
+  const key = take(KEY_TAG, (text) => Buffer.from(text)) ?? take(BINARY_KEY_TAG, fromCanonicalBase64) ?? null;
   const isTombstone =
     take(TOMBSTONE_TAG, (text) => (text === 'true' && body.length === 0) || undefined) ?? false;
   const exact = take(HEADERS_TAG, exactHeaders) ?? [];
@@ -74,12 +75,6 @@ export function partsOfTags(given: Pairs, metadata: string, body: Uint8Array): T
       .map(([name, text]) => ({ name, value: Buffer.from(text) })),
   ];
   return { key, headers, isTombstone };
-}
-
-/** Undefined unless the text is padded Base64. */
-export function fromBase64(text: string): Buffer | undefined {
-  const bytes = Buffer.from(text, 'base64');
-  return bytes.toString('base64') === text ? bytes : undefined;
 }
 
 function encodeTagValue(bytes: Uint8Array | null): string {
@@ -98,7 +93,8 @@ function exactHeaders(text: string): RecordHeader[] | undefined {
   const headers: RecordHeader[] = [];
   for (const pair of pairs as unknown[]) {
     const [name, encoded] = Array.isArray(pair) ? (pair as unknown[]) : [];
-    const value = encoded === null ? null : typeof encoded === 'string' ? fromBase64(encoded) : undefined;
+    const value =
+      encoded === null ? null : typeof encoded === 'string' ? fromCanonicalBase64(encoded) : undefined;
     if (typeof name !== 'string' || value === undefined) return undefined;
     headers.push({ name, value });
   }

@@ -1,4 +1,5 @@
 // Publishing for the admin API, which stores what a producer would.
+import { fromCanonicalBase64 } from '../../../base/base64.ts';
 import type { Clock } from '../../../base/clock.ts';
 import { NO_PRODUCER, type NewBatch } from '../../../core/batch-types.ts';
 import { BrokerError, invalidArgument } from '../../../core/errors.ts';
@@ -12,7 +13,6 @@ import {
 import { admittedBytes } from '../records/admission.ts';
 import { partitionOfKey } from '../records/partitioner.ts';
 import { fromPortable } from '../records/portable.ts';
-import { fromBase64 } from '../records/tags.ts';
 import { FORMAT, type RecordContent } from '../records/translator.ts';
 import { requireTopic } from '../session/rights.ts';
 import type { Shared } from '../shared.ts';
@@ -177,7 +177,7 @@ function placed(target: Target, message: AdminMessage): Placed {
 function keyOf(text: string | undefined, base64: string | undefined): Uint8Array | undefined {
   if (base64 === undefined) return text === undefined ? undefined : Buffer.from(text);
   if (text !== undefined) throw invalidArgument('Set either key or key-base64, not both.');
-  const key = fromBase64(base64);
+  const key = fromCanonicalBase64(base64);
   if (key === undefined) throw invalidArgument('key-base64 is not valid Base64.');
   return key;
 }

@@ -1,3 +1,4 @@
+import { fromCanonicalBase64 } from '../../../base/base64.ts';
 import { BrokerError, invalidArgument } from '../../../core/errors.ts';
 import type { PortableMessage } from '../../kit/portable/message.ts';
 import {
@@ -68,11 +69,8 @@ export function messageOf(services: Services, topic: string, given: AdminMessage
     throw invalidArgument('messageExpiryInterval must be a whole number of seconds.');
   if (!isValidText(contentType ?? ''))
     throw invalidArgument('contentType has control characters or is too long.');
-  const correlation = correlationData === undefined ? undefined : Buffer.from(correlationData, 'base64');
-  if (
-    correlation !== undefined &&
-    (correlation.toString('base64') !== correlationData || correlation.length > FIELD_BYTES_MAX)
-  )
+  const correlation = correlationData === undefined ? undefined : fromCanonicalBase64(correlationData);
+  if (correlationData !== undefined && (correlation === undefined || correlation.length > FIELD_BYTES_MAX))
     throw invalidArgument(`correlationData must be at most ${FIELD_BYTES_MAX} bytes in Base64.`);
   const properties = { ...given.properties, 'content-type': contentType, 'reply-to': responseTopic };
   const portable = { ...given, properties, correlationData: correlation };

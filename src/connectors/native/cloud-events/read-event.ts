@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
+import { fromBase64 } from '../../../base/base64.ts';
 import { closingQuote, jsonLimitProblem } from '../../../base/json-limits.ts';
 import { tryParseObject } from '../../../base/json.ts';
-import { fromBase64 } from '../wire/base64.ts';
 import { DECODING_LIMITS } from '../wire/limits.ts';
 import { Refusal } from './refusal.ts';
 import { decodeUriLeniently } from '../../../base/percent.ts';

@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { fromBase64 } from './base64.ts';
 import { parseJson, writeJson } from './json-text.ts';
 import { jsonType } from './json.ts';
 import { Event, QueueMessagesBatchRequest, Request, Response } from './messages.ts';
@@ -124,17 +123,5 @@ describe('messages as JSON', () => {
     for (const bad of ['{"1234567890123456', '1234567890123456789x', '"\\1234567890123456']) {
       expect(() => parseJson(bad)).toThrow(SyntaxError);
     }
-  });
-
-  it('take base64 with and without padding', () => {
-    expect(['', 'YQ==', 'YQ', 'YWI=', 'YWI', 'YWJj'].map((text) => fromBase64(text)?.toString())).toEqual([
-      '',
-      'a',
-      'a',
-      'ab',
-      'ab',
-      'abc',
-    ]);
-    expect(['Y', '=', 'Y===', 'YQ=a', 'Y Q='].map(fromBase64)).toEqual(Array(5).fill(undefined));
   });
 });

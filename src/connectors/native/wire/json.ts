@@ -1,9 +1,9 @@
+import { fromBase64 } from '../../../base/base64.ts';
 import { jsonLimitProblem } from '../../../base/json-limits.ts';
 import { isObject } from '../../../base/json.ts';
 import { DECODING_LIMITS } from './limits.ts';
 import { protoFiles } from './descriptor.ts';
 import { DEFAULTS, type Kind, type Slot, type Values } from './field-slot.ts';
-import { fromBase64 } from './base64.ts';
 import { parseJson, type JsonValue } from './json-text.ts';
 import { MessageType, type Decoded, type Encodable, type Fields } from './protobuf.ts';
 

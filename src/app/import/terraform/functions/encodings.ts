@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, statSync, type Stats } from 'node:fs';
 import { isAbsolute, join, posix, resolve } from 'node:path';
+import { fromBase64 } from '../../../../base/base64.ts';
 import { tryJson } from '../../../../input/files/json.ts';
 import { ContentError } from '../../../../input/files/problem.ts';
 import { FileError, readTextFile } from '../../../../input/files/read-file.ts';
@@ -25,9 +26,7 @@ const hash =
 /** The functions that encode, decode, and read files. */
 export const ENCODING_FUNCTIONS: Functions = {
   base64decode: ([text]) =>
-    /^[A-Za-z0-9+/]*={0,2}$/.test(convertToString(text))
-      ? Buffer.from(convertToString(text), 'base64').toString()
-      : fail('base64decode needs Base64'),
+    fromBase64(convertToString(text))?.toString() ?? fail('base64decode needs Base64'),
   base64encode: ([text]) => Buffer.from(convertToString(text)).toString('base64'),
   base64sha256: hash('sha256', 'base64'),
   md5: hash('md5', 'hex'),

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { fromBase64 } from '../../../../base/base64.ts';
 import type { Table } from '../../../../input/schemas/read.ts';
 import type { UserRecord } from '../../access/local-access.ts';
 import { DEFAULT_HASHING, hashPassword, isKnownHashing } from '../../access/password.ts';
@@ -87,7 +88,7 @@ export function userOf(name: string, values: Table, salt: Uint8Array): UserRecor
     password_hash: textOr(''),
   });
   if (!isKnownHashing(hashing)) throw badRequest(`unknown hashing_algorithm: ${hashing}`);
-  if (!/^[A-Za-z0-9+/]*={0,2}$/.test(passwordHash) || passwordHash.length % 4 !== 0) {
+  if (fromBase64(passwordHash) === undefined || passwordHash.length % 4 !== 0) {
     throw badRequest('password_hash is not base64');
   }
   return { name, passwordHash, hashing, tags };

@@ -1,9 +1,9 @@
+import { fromBase64 } from '../../../../base/base64.ts';
 import type { AwsConfig } from '../../config/config.ts';
 import { SNS_ERRORS } from '../../shared/errors.ts';
 import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.ts';
 import { AwsError } from '../../wire/error.ts';
 import type { MessageAttribute } from '../../wire/message-attributes.ts';
-import { fromBase64 } from '../../wire/text.ts';
 
 const NAME_CHARS_MAX = 256;
 const TYPE = /^(String|Number|Binary)(\..{1,249})?$/;

@@ -1,6 +1,7 @@
+import { fromBase64 } from '../../../../base/base64.ts';
 import { invalidParameterValue } from '../../shared/errors.ts';
 import { optionalStructure, optionalText, structureOf, type Input } from '../../shared/calls/input.ts';
-import { fromBase64, isLegalText } from '../../wire/text.ts';
+import { isLegalText } from '../../wire/text.ts';
 import type { MessageAttribute } from '../../wire/message-attributes.ts';
 
 export const ATTRIBUTES_MAX = 10;

@@ -1,7 +1,7 @@
+import { fromBase64 } from '../../../../base/base64.ts';
 import { NO_TAGS, type NeutralView } from '../../../../core/message.ts';
 import { decodeAttributes, type MessageAttribute } from '../../wire/message-attributes.ts';
 import { decodeOrigin } from '../../wire/origin.ts';
-import { fromBase64 } from '../../wire/text.ts';
 
 export const ATTRIBUTE_TAG = 'sqs_attr_';
 

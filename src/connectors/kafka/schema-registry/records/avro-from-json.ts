@@ -1,10 +1,10 @@
 // Writes plain JSON as binary Avro. The library is not used, because it rounds large integers and its work has no limit.
+import { fromCanonicalBase64 } from '../../../../base/base64.ts';
 import { keepingNumbers, stringifyMember } from '../../../../base/exact-json.ts';
 import { isObject } from '../../../../base/json.ts';
 import { StepBudget } from '../../../../base/step-budget.ts';
 import type { AvroNode } from '../../../kit/schemas/avro-node.ts';
 import { SchemaError } from '../../../kit/schemas/schema-error.ts';
-import { fromBase64 } from '../../records/tags.ts';
 import { decimalOf, isUuid, parseDecimal, parseTime, timeTypeOf } from './avro-logical-types.ts';
 
 /** Each value takes a step for every branch of a union that is tried, and a long text takes more. */
@@ -191,7 +191,7 @@ function bytesOf(type: AvroNode, value: unknown, at: Place): Buffer | undefined 
     return unscaled === undefined ? undefined : twosComplement(unscaled, type.size);
   }
   if (typeof value !== 'string') return undefined;
-  if (!isUuid(type)) return fromBase64(value);
+  if (!isUuid(type)) return fromCanonicalBase64(value);
   return UUID.test(value) ? Buffer.from(value.replaceAll('-', ''), 'hex') : undefined;
 }
 

@@ -1,9 +1,10 @@
 // The two ways in which a record names its schema: a prefix before the data, or a header beside it.
 import { isUtf8 } from 'node:buffer';
+import { fromCanonicalBase64 } from '../../../../base/base64.ts';
 import { bufferOf } from '../../../../base/bytes.ts';
 import type { EncodedBody } from '../../../kit/decoding/body-decoder.ts';
 import { ADDED } from '../../../kit/portable/additions.ts';
-import { BINARY_KEY_TAG, fromBase64, KEY_TAG } from '../../records/tags.ts';
+import { BINARY_KEY_TAG, KEY_TAG } from '../../records/tags.ts';
 
 export const SCHEMA_HEADERS = { value: '__value_schema_id', key: '__key_schema_id' } as const;
 export type Part = keyof typeof SCHEMA_HEADERS;
@@ -59,13 +60,13 @@ function readHeader(name: string, { attributes, details }: EncodedBody): Buffer 
   if (text === undefined) return undefined;
   const exact = text.includes('\ufffd') ? details?.otherValues?.findLast(([one]) => one === name)?.[1] : text;
   if (exact === undefined || exact.length > ATTRIBUTE_CHARS_MAX) return undefined;
-  return fromBase64(exact) ?? Buffer.from(exact);
+  return fromCanonicalBase64(exact) ?? Buffer.from(exact);
 }
 
 /** A route with `encode` puts a binary value into Base64 for a target that takes only text. */
 function valueOf({ body, attributes }: EncodedBody): Buffer {
   const isEncoded = attributes.get(ADDED.encoded)?.startsWith('{"body":"base64"') === true;
-  return (isEncoded ? fromBase64(body.toString('latin1')) : undefined) ?? body;
+  return (isEncoded ? fromCanonicalBase64(body.toString('latin1')) : undefined) ?? body;
 }
 
 function keyOf({ key, attributes, details }: EncodedBody): Buffer | undefined {
@@ -74,7 +75,7 @@ function keyOf({ key, attributes, details }: EncodedBody): Buffer | undefined {
   const name = traced === undefined ? KEY_ATTRIBUTES.find((one) => attributes.has(one)) : BINARY_KEY_TAG;
   const text = traced ?? (name && attributes.get(name));
   if (text === undefined || text.length > ATTRIBUTE_CHARS_MAX) return undefined;
-  const bytes = name === KEY_TAG ? undefined : fromBase64(text);
+  const bytes = name === KEY_TAG ? undefined : fromCanonicalBase64(text);
   // A route's attribute has Base64 only for a key that is not UTF-8.
   return bytes === undefined || (name === ADDED.key && isUtf8(bytes)) ? Buffer.from(text) : bytes;
 }
