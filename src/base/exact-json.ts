@@ -1,9 +1,12 @@
 import { SystemIds } from './ids.ts';
 
-/** A JSON string or number. */
+/**
+ * A JSON string or number. Functions that see every message rewrite the text with this, because a reviver takes three times as long and
+ * overflows the stack on deeply nested JSON.
+ */
 const TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
-/** An exact number passes through Node's JSON functions as a string that begins with this. */
+/** Filters hold a long number as a string that begins with this, because they compare their values with `===` and in sets. */
 const MARK = `integer-${new SystemIds().uuid()}:`;
 const MARKED = new RegExp(`"${MARK}([-+.\\deE]+)"`, 'g');
 
@@ -12,15 +15,12 @@ const INTEGER_LENGTH_MAX = 1000;
 
 /** Like `JSON.parse`, but an integer that a number cannot hold exactly becomes a bigint. */
 export function parseExactJson(text: string): unknown {
-  const plain: unknown = JSON.parse(text);
-  if (!/\d{16}/.test(text)) return plain;
-  const marked = text.replace(TOKEN, (token) =>
-    token.length <= INTEGER_LENGTH_MAX && /^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token))
-      ? `"${MARK}${token}"`
-      : token,
-  );
-  return JSON.parse(marked, (_key, value: unknown) =>
-    typeof value === 'string' && value.startsWith(MARK) ? BigInt(value.slice(MARK.length)) : value,
+  // A reviver makes parsing about ten times slower.
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_key, value: unknown, { source = '' }) =>
+    !Number.isSafeInteger(value) && source.length <= INTEGER_LENGTH_MAX && /^-?\d+$/.test(source)
+      ? BigInt(source)
+      : value,
   );
 }
 
@@ -30,7 +30,7 @@ export const NUMBER_TEXT = Symbol('number text');
 /** How numbers were written, by their object or array and their key. The values stay plain numbers, so their readers need not know. */
 const numberTexts = new WeakMap<object, Map<string, string>>();
 
-/** Makes `stringifyExactJson` write a member as `text`, for as long as it has that value. A copy of `holder` does not inherit this. */
+/** Makes `stringifyExactJson` write a member as the JSON number `text`, for as long as it has that value. A copy of `holder` does not inherit this. */
 export function keepNumberText(holder: object, key: string, text: string): void {
   numberTexts.set(holder, (numberTexts.get(holder) ?? new Map<string, string>()).set(key, text));
 }
@@ -88,11 +88,10 @@ function exactNumberAt(holder: object, key: string): string | undefined {
 
 /** Like `JSON.stringify`, but writes a bigint as an integer, and a number whose text was kept as that text. Use it for users' JSON. */
 export function stringifyExactJson(value: unknown): string {
-  const text = JSON.stringify(value, function (this: object, key, one: unknown) {
+  return JSON.stringify(value, function (this: object, key, one: unknown) {
     const exact = exactNumberAt(this, key);
-    return exact === undefined ? one : MARK + exact;
+    return exact === undefined ? one : JSON.rawJSON(exact);
   });
-  return unmarkNumbers(text);
 }
 
 /** Finds every JSON text that has a long number, and few others. */
