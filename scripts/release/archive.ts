@@ -40,7 +40,7 @@ export const archive: PackageStep = {
 };
 
 /** Returns the path of an archive with the broker, Node.js and the command `bin/polymq`. */
-export function buildArchive(output: string, { folder, level }: Payload, runtime: NodeRuntime): string {
+export function buildArchive(output: string, { folder, compression }: Payload, runtime: NodeRuntime): string {
   const root = `polymq-${VERSION}-${runtime.platform}`;
   const isZip = isWindows(runtime.platform);
   const launcher: Entry = isZip
@@ -51,6 +51,6 @@ export function buildArchive(output: string, { folder, level }: Payload, runtime
     name: `${root}/${entry.name}`,
   }));
   const file = join(output, `${root}.${isZip ? 'zip' : 'tar.gz'}`);
-  writeFileSync(file, (isZip ? zip : tarGz)(entries, level));
+  writeFileSync(file, (isZip ? zip : tarGz)(entries, compression));
   return file;
 }

@@ -2,6 +2,9 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { ROOT } from './stage.ts';
 
+/** How an archive holds its files. */
+export type Compression = 'deflate' | 'store';
+
 /** A file in an archive. */
 export interface Entry {
   readonly name: string;

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import { readEntries, textEntry, type Entry } from './entries.ts';
+import { readEntries, textEntry, type Compression, type Entry } from './entries.ts';
 import { runtimeEntries } from './node-runtimes.ts';
 import { MAIN, stageBroker, VERSION } from './stage.ts';
 import type { NodeRuntime } from './step.ts';
@@ -9,14 +9,13 @@ import { zip } from './zip.ts';
 /** The broker that a package carries. The tests stage it once for all kits, and do not compress it. */
 export interface Payload {
   readonly folder: string;
-  /** zlib's compression level. */
-  readonly level: number;
+  readonly compression: Compression;
 }
 
 export function stagePayload(scratch: string): Payload {
   const folder = join(scratch, 'staged');
   stageBroker(folder);
-  return { folder, level: 6 };
+  return { folder, compression: 'deflate' };
 }
 
 /** Compressing Node.js takes most of a release's time, and two kits need the result. */
@@ -27,16 +26,16 @@ const zipped = new WeakMap<NodeRuntime, Buffer>();
  * broker and its own platform's Node.js into one folder of its cache.
  */
 export function embeddedBroker(
-  { folder, level }: Payload,
+  { folder, compression }: Payload,
   runtimes: readonly NodeRuntime[],
   prefix = '',
 ): Entry[] {
-  const broker = zip(readEntries(folder), level);
+  const broker = zip(readEntries(folder), compression);
   const entries: Entry[] = [{ name: `${prefix}broker.zip`, bytes: broker }];
   const platforms: Record<string, object> = {};
   for (const runtime of runtimes) {
     const files = runtimeEntries(runtime);
-    const bytes = zipped.get(runtime) ?? zip(files, level);
+    const bytes = zipped.get(runtime) ?? zip(files, compression);
     zipped.set(runtime, bytes);
     entries.push({ name: `${prefix}node-${runtime.platform}.zip`, bytes });
     // Two builds of one version must not share a folder in the cache.

@@ -1,5 +1,5 @@
 import { gzipSync } from 'node:zlib';
-import type { Entry } from './entries.ts';
+import type { Compression, Entry } from './entries.ts';
 
 const BLOCK_BYTES = 512;
 const NAME_BYTES_MAX = 100;
@@ -9,14 +9,17 @@ const OFFSET = { name: 0, mode: 100, checksum: 148, prefix: 345, magic: 257 } as
 /** 1 January 2000. With a fixed time, the same files give the same archive. */
 const MODIFIED_SECONDS = 946_684_800;
 
-/** Writes a .tar.gz with zlib's `level`. The system's tar would take the modes from the disk, which has none on Windows. */
-export function tarGz(entries: readonly Entry[], level: number): Buffer {
+/** Writes a .tar.gz. The system's tar would take the modes from the disk, which has none on Windows. */
+export function tarGz(entries: readonly Entry[], compression: Compression): Buffer {
   const blocks = entries.flatMap((entry) => [
     headerOf(entry),
     entry.bytes,
     Buffer.alloc((BLOCK_BYTES - (entry.bytes.length % BLOCK_BYTES)) % BLOCK_BYTES),
   ]);
-  return gzipSync(Buffer.concat([...blocks, Buffer.alloc(2 * BLOCK_BYTES)]), { level });
+  return gzipSync(
+    Buffer.concat([...blocks, Buffer.alloc(2 * BLOCK_BYTES)]),
+    compression === 'store' ? { level: 0 } : {},
+  );
 }
 
 function headerOf({ name, bytes, isExecutable = false }: Entry): Buffer {

@@ -68,6 +68,6 @@ export function buildJar(
     ...embeddedBroker(payload, runtimes, 'polymq/testing/'),
   ];
   const file = join(output, `polymq-junit-${VERSION}.jar`);
-  writeFileSync(file, zip(entries, payload.level));
+  writeFileSync(file, zip(entries, payload.compression));
   return file;
 }

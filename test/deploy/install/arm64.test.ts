@@ -25,7 +25,11 @@ it.runIf(isEmulated)('the archive serves the console, and keeps a message throug
     binary: readFileSync(ARM64_NODE.path),
     licence: readFileSync(join(ARM64_NODE.path, '../../LICENSE')),
   };
-  await run(path, ['tar', 'xzf', buildArchive(path, { ...stagePayload(path), level: 0 }, runtime)]);
+  await run(path, [
+    'tar',
+    'xzf',
+    buildArchive(path, { ...stagePayload(path), compression: 'store' }, runtime),
+  ]);
   const root = join(path, `polymq-${VERSION}-linux-arm64`);
   // The kernel would otherwise need QEMU as a handler for arm64 programs, which is a setting of the whole machine.
   const node = join(root, 'runtime/node');

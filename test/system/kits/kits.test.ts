@@ -166,7 +166,7 @@ describe.runIf(CAN_RUN && goWithModulesOf(GO_PROGRAMS.kit))('the Go kit', () => 
     const { project } = kit();
     const { output, scratch } = project.folders;
     const binary = Buffer.from('#!/bin/sh\necho "node.exe ran $1"\n');
-    const payload = { folder: join(ROOT, 'kits/go'), level: 0 };
+    const payload = { folder: join(ROOT, 'kits/go'), compression: 'store' };
     const archive = buildArchive(output, payload, { ...localRuntime(), platform: 'win32-x64', binary });
     await project.build(['python3', '-m', 'zipfile', '--extract', archive, scratch]);
     const root = join(scratch, `polymq-${VERSION}-win32-x64`);

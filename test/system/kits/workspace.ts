@@ -78,7 +78,7 @@ export function useWorkspace() {
       ownHost,
       cache: folder('cache'),
       folders: { output: folder('output'), scratch: folder('scratch') },
-      payload: { folder: join(root.path, 'staged'), level: 0 },
+      payload: { folder: join(root.path, 'staged'), compression: 'store' },
       /** Runs a build tool, which must succeed. */
       async build(command: readonly string[], env: object = {}): Promise<string> {
         const { error, output } = await execute(path, command, {
