@@ -1,3 +1,4 @@
+# Polymq needs 26.14 or later. This tag follows the latest 26, so build with --pull if an older image is cached.
 ARG NODE_VERSION=26
 
 # The build runs on the builder's own architecture. Its output is plain JavaScript, which runs on amd64 and arm64 alike.

@@ -7,6 +7,7 @@ import type { Instance, InstanceParts, RunningBroker } from './instance.ts';
 import { explainListenFailure } from './serving/listen-failure.ts';
 import { configFrom, type ConfigOverrides } from './read-config.ts';
 import { SingleNodeRoot } from './single-node-root.ts';
+import { nodeVersionProblem } from './version.ts';
 
 export type { Instance, RunningBroker } from './instance.ts';
 
@@ -45,6 +46,8 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
 
 /** Chooses the composition root by the store engine. The cluster's code is loaded only for a store in NATS. */
 export function createInstance(parts: InstanceParts): Instance {
+  const tooOld = nodeVersionProblem(process.versions.node);
+  if (tooOld !== undefined) throw new Error(tooOld);
   const isCluster = parts.config.store.engine === 'nats' && parts.journal === undefined;
   let root: Instance | undefined = isCluster ? undefined : new SingleNodeRoot(parts);
   const loaded =

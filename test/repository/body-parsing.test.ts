@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 
 const root = join(import.meta.dirname, '../../src');
 const RAW_PARSER =
-  /\b(?:JSON\.parse|tryParse(?:Json|Object|BoundedObject)|parseExactJson|fromBinary|fromJsonString|fromBuffer)\(|\b(?:gunzip|unzip|inflate|createGunzip|createInflate|brotliDecompress)\w*(?=[^;]*from 'node:zlib')/g;
+  /\b(?:JSON\.parse|tryParse(?:Json|Object|BoundedObject)|parseExactJson|fromBinary|fromJsonString|fromBuffer)\(|\b(?:gunzip|unzip|inflate|createGunzip|createInflate|brotliDecompress|zstdDecompress)\w*(?=[^;]*from 'node:zlib')/g;
 
 /** The raw uses in files that read a message, or a part of one, within a limit of their own. */
 const LIMITED = {
@@ -23,7 +23,7 @@ const LIMITED = {
   'connectors/kafka/schema-registry/records/catalog.ts': 1,
   'connectors/kafka/schema-registry/records/json-codec.ts': 1,
   'connectors/kafka/schema-registry/records/protobuf-codec.ts': 2,
-  'connectors/kafka/wire/batch/compression/decompress.ts': 2,
+  'connectors/kafka/wire/batch/compression/decompress.ts': 3,
   'connectors/kit/decoding/body-decoder.ts': 1,
   'connectors/kit/schemas/protobuf-to-json.ts': 2,
   'connectors/native/cloud-events/read-event.ts': 2,

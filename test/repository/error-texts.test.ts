@@ -26,7 +26,6 @@ const ALLOWED = {
   'src/connectors/amqp/migration/command/link.ts': 'amqplib',
   'src/connectors/amqp/shovels/remote-session.ts': 'RabbitMQ',
   'src/connectors/kafka/tools/run-tool.ts': 'Node.js',
-  'src/connectors/kafka/wire/batch/compression/zstd.ts': 'the zstd library',
   'src/input/files/yaml.ts': 'the YAML library',
   'src/transport/outgoing/post-events.ts': 'Node.js',
   'src/connectors/aws/import/serverless-variables.ts': 'no fixed text: it avoids repeating a sentence',

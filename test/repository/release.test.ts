@@ -13,6 +13,7 @@ import {
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { basename, dirname, join } from 'node:path';
+import { ZipBuffer } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { buildArchive } from '../../scripts/release/archive.ts';
 import { buildPackages } from '../../scripts/release/build-packages.ts';
@@ -70,16 +71,35 @@ it('a release has only the files of complete steps, with checksums, and names th
 });
 
 it('knows when the support of a Node.js ends', () => {
-  expect(nodeSupportProblem('20.20.2', NOW)).toContain('ended on 2026-04-30');
-  expect(nodeSupportProblem('23.1.0', NOW)).toContain('ended on 2025-06-01');
+  expect(nodeSupportProblem('26.14.0', new Date('2029-04-30T23:59Z'))).toBeUndefined();
+  expect(nodeSupportProblem('26.14.0', new Date('2029-05-01T00:00Z'))).toContain('ended on 2029-04-30');
   expect(nodeSupportProblem('99.0.0', NOW)).toContain('unknown');
-  expect(nodeSupportProblem('20.20.2', new Date('2026-04-30T23:59Z'))).toBeUndefined();
-  expect(nodeSupportProblem('24.0.0', NOW)).toBeUndefined();
+});
+
+it.each(['24.20.0', '26.2.0', '26.13.1'])('ships no Node.js %s, which is too old for Polymq', (version) => {
+  expect(nodeSupportProblem(version, NOW)).toContain('needs Node.js 26.14 or later');
+});
+
+it('a zip archive keeps file modes, and is the same at any time and in any time zone', () => {
+  const script = `
+    import { zip } from ${JSON.stringify(new URL('../../scripts/release/zip.ts', import.meta.url).href)};
+    const bytes = Buffer.from('text '.repeat(100));
+    process.stdout.write(zip([{ name: 'run', bytes, isExecutable: true }, { name: 'read', bytes }], 'deflate'));`;
+  const [east, west] = ['Asia/Tokyo', 'America/Lima'].map(
+    (zone) =>
+      spawnSync(process.execPath, ['--input-type=module', '--eval', script], {
+        env: { ...process.env, TZ: zone },
+      }).stdout,
+  );
+  expect(east).toEqual(west);
+  const files = new ZipBuffer(east!);
+  expect(['run', 'read'].map((name) => files.get(name).mode)).toEqual([0o755, 0o644]);
+  expect(files.get('run').modified).toEqual(new Date(2000, 0, 1));
 });
 
 describe("Node.js's official archives", () => {
   /** A folder with the names and layout of nodejs.org. Each binary is the name of its archive's platform. */
-  function standIns(version = '24.1.0'): string {
+  function standIns(version = '26.15.1'): string {
     const folder = emptyFolder();
     const names = ['darwin-arm64', 'darwin-x64', 'linux-arm64', 'linux-x64-musl', 'linux-x64', 'win-x64'];
     const lines = names.map((name) => {
@@ -91,7 +111,7 @@ describe("Node.js's official archives", () => {
         textEntry(`${root}/${isZip ? 'node.exe' : 'bin/node'}`, name),
         textEntry(`${root}/LICENSE`, 'of Node.js'),
       ];
-      const bytes = (isZip ? zip : tarGz)(entries, 1);
+      const bytes = (isZip ? zip : tarGz)(entries, 'deflate');
       writeFileSync(join(folder, file), bytes);
       return `${'0'.repeat(64)}  ${root}.tar.xz\n${createHash('sha256').update(bytes).digest('hex')}  ${file}\n`;
     });
@@ -102,8 +122,8 @@ describe("Node.js's official archives", () => {
   async function serve(folder: string): Promise<string> {
     const server = createServer(({ url = '' }, response) => {
       const file = join(folder, basename(url));
-      if (url.startsWith('/latest/')) response.writeHead(302, { location: `/v24/${basename(url)}` }).end();
-      else if (dirname(url) === '/v24' && existsSync(file)) response.end(readFileSync(file));
+      if (url.startsWith('/latest/')) response.writeHead(302, { location: `/v26/${basename(url)}` }).end();
+      else if (dirname(url) === '/v26' && existsSync(file)) response.end(readFileSync(file));
       else response.writeHead(404).end();
     });
     onTestFinished(() => server.close().closeAllConnections());
@@ -120,7 +140,7 @@ describe("Node.js's official archives", () => {
       expect(runtimes).toEqual(
         PLATFORMS.map((platform) => ({
           platform,
-          version: '24.1.0',
+          version: '26.15.1',
           binary: Buffer.from(`${platform.replace('win32', 'win')}\n`),
           licence: Buffer.from('of Node.js\n'),
         })),
@@ -131,17 +151,17 @@ describe("Node.js's official archives", () => {
       const folder = standIns();
       const source = await sourceOf(folder);
       const take = (platform: string) => officialRuntimes(source, [platform], NOW);
-      writeFileSync(join(folder, 'node-v24.1.0-win-x64.zip'), 'abc');
+      writeFileSync(join(folder, 'node-v26.15.1-win-x64.zip'), 'abc');
       await expect(take('win32-x64')).rejects.toThrow(`has the SHA-256 ${SHA256_OF_ABC}, but`);
-      rmSync(join(folder, 'node-v24.1.0-darwin-x64.tar.gz'));
-      await expect(take('darwin-x64')).rejects.toThrow(/cannot get node-v24.1.0-darwin-x64.*--node local/);
+      rmSync(join(folder, 'node-v26.15.1-darwin-x64.tar.gz'));
+      await expect(take('darwin-x64')).rejects.toThrow(/cannot get node-v26.15.1-darwin-x64.*--node local/);
       writeFileSync(join(folder, 'SHASUMS256.txt'), '<html>');
       await expect(take('linux-x64')).rejects.toThrow('lists no node-v*-linux-x64.tar.gz');
     });
   });
 
   it('are refused if their version has no support', async () => {
-    await expect(officialRuntimes(standIns('20.20.2'), PLATFORMS, NOW)).rejects.toThrow('ended on');
+    await expect(officialRuntimes(standIns(), PLATFORMS, new Date('2030-01-01'))).rejects.toThrow('ended on');
   });
 });
 
@@ -154,8 +174,8 @@ describe('an archive', () => {
     writeFileSync(join(folder, LONG_PATH), 'long');
     writeFileSync(join(folder, 'script'), '#!/bin/sh\n', { mode: 0o644 });
     const binary = Buffer.from('#!/bin/sh\nprintf "%s\\n" "$@"\nexit 7\n');
-    const runtime = { platform, version: '24.1.0', binary, licence: Buffer.from('of Node.js') };
-    return buildArchive(dirname(folder), { folder, level: 1 }, runtime);
+    const runtime = { platform, version: '26.15.1', binary, licence: Buffer.from('of Node.js') };
+    return buildArchive(dirname(folder), { folder, compression: 'deflate' }, runtime);
   }
 
   it.skipIf(process.platform === 'win32')('runs its own Node.js, from any path and through a link', () => {

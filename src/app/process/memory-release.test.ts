@@ -108,4 +108,15 @@ describe('releasing memory', () => {
     // Other systems decide for themselves when free pages stop counting as resident.
     if (process.platform === 'linux') expect(Number.parseInt(stdout, 10)).toBeGreaterThan(80 * MIB);
   });
+
+  it('prints no warning of its own when it returns memory, and hides no other', () => {
+    const script = `
+      import { thisProcess } from ${JSON.stringify(new URL('memory-release.ts', import.meta.url).href)};
+      process.emitWarning('before', 'ExperimentalWarning');
+      thisProcess().trim();
+      process.emitWarning('after', 'ExperimentalWarning');`;
+    const args = ['--input-type=module', '--eval', script];
+    const { stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+    expect(stderr.match(/(?<=Warning: ).*/g)).toEqual(['before', 'after']);
+  });
 });

@@ -1,4 +1,4 @@
-import { createRequire } from 'node:module';
+import type * as Ffi from 'node:ffi';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -113,20 +113,31 @@ async function compactHeap(): Promise<void> {
   }
 }
 
-/** The part of the optional `koffi` package that is used. */
-interface ForeignFunctions {
-  load(library: string): { func(signature: string): (...args: number[]) => number };
-}
-
-/** Node.js has no access to glibc's `malloc_trim`. Other C libraries return large free areas by themselves. */
+/** Loads glibc's `malloc_trim`. Other C libraries return large free areas by themselves. */
 function loadTrim(): () => void {
   if (process.platform !== 'linux') return () => undefined;
   try {
-    const koffi = createRequire(import.meta.url)('koffi') as ForeignFunctions;
-    const mallocTrim = koffi.load('libc.so.6').func('int malloc_trim(size_t pad)');
-    return () => void mallocTrim(0);
+    const { functions } = loadFfi().dlopen('libc.so.6', {
+      malloc_trim: { arguments: ['uint64'], return: 'int32' },
+    });
+    return () => void functions.malloc_trim(0n);
   } catch {
-    // The package is not installed, or the C library is not glibc.
+    // The C library is not glibc, or Node's permission model forbids the call.
     return () => undefined;
+  }
+}
+
+/**
+ * Loads `node:ffi` without its warning that it is experimental, on which an operator cannot act. Node's own switch would hide every
+ * experimental warning. Loading is synchronous, so no other code runs while `emitWarning` is replaced.
+ */
+function loadFfi(): typeof Ffi {
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+  const { emitWarning } = process;
+  process.emitWarning = () => undefined;
+  try {
+    return process.getBuiltinModule('node:ffi');
+  } finally {
+    process.emitWarning = emitWarning;
   }
 }

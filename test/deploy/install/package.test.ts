@@ -105,7 +105,7 @@ describe('the package installed from a tarball', () => {
       .filter((path) => /\.(js|d\.ts)$/.test(path) && !path.startsWith('vendor'))
       .map((path) => ({ path, code: readFileSync(join(dist, path), 'utf8') }));
     const { devDependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-    const absent = Object.keys(devDependencies).filter((name) => name !== 'koffi');
+    const absent = Object.keys(devDependencies);
     const loadsAbsent = new RegExp(
       `(from |(import|require[$\\d]*|resolve|\\))\\()["'](${absent.join('|')})["'/]`,
     );

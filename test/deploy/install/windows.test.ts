@@ -18,6 +18,7 @@ import {
   SQSClient,
 } from '@aws-sdk/client-sqs';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { nodeVersionProblem } from '../../../src/app/version.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { program, WINDOWS_NODE } from '../../support/harness/foreign.ts';
 import { loopbackEnvironment } from '../../support/broker/process.ts';
@@ -115,10 +116,10 @@ describe.skipIf(wine === undefined || !existsSync(WINDOWS_NODE))("Node's Windows
   afterAll(crash);
 
   it('is a version that the package supports', { timeout: START_MS_MAX }, async () => {
-    const { engines } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
     const run = node('--print', 'process.versions.node');
     expect(await run.code).toBe(0);
-    expect(Number.parseInt(run.output())).toBeGreaterThanOrEqual(Number(engines.node.replace('>=', '')));
+    expect(run.output()).toMatch(/^\d+\.\d+/);
+    expect(nodeVersionProblem(run.output())).toBeUndefined();
   });
 
   it('runs a batch file beside a broker', { timeout: START_MS_MAX }, async () => {

@@ -1,6 +1,5 @@
-import { gzipSync } from 'node:zlib';
-import { compress, init } from '@bokuweb/zstd-wasm';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
+import { describe, expect, it } from 'vitest';
 import {
   INVALID_BATCH_BYTES_MAX,
   INVALID_BATCHES,
@@ -14,7 +13,6 @@ import { errorName, KafkaError } from '../errors.ts';
 import { buildBatch } from './build.ts';
 import { decompress, DECOMPRESSED_BYTES_MAX } from './compression/decompress.ts';
 import { buildControlBatch, readTransactionOutcome } from './control.ts';
-import { crc32c } from './crc32c.ts';
 import {
   BATCH_HEADER_BYTES,
   hasValidCrc,
@@ -46,8 +44,6 @@ function outcomeOf(action: () => unknown): string {
     throw error;
   }
 }
-
-beforeAll(init);
 
 describe("the Java client's batches", () => {
   it.each(CODECS)('are valid and readable with %s', (compression) => {
@@ -130,10 +126,6 @@ describe('validation', () => {
     expect(outcomeOf(() => validateBatch(withHeaders(RECORD_HEADERS_MAX)))).toBe('accepted');
     expect(outcomeOf(() => validateBatch(withHeaders(RECORD_HEADERS_MAX + 1)))).toBe('INVALID_RECORD');
   });
-
-  it('uses CRC-32C', () => {
-    expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283);
-  });
 });
 
 describe('decompression', () => {
@@ -181,8 +173,15 @@ describe('decompression', () => {
     );
   });
 
+  it('reads every zstd frame of a batch, and refuses other bytes behind them', () => {
+    const frames = Buffer.concat([zstdCompressSync('one'), zstdCompressSync('two')]);
+    expect(decompress('zstd', frames, 100, 'keep').toString()).toBe('onetwo');
+    const withRest = Buffer.concat([frames, Buffer.from('and more')]);
+    expect(outcomeOf(() => decompress('zstd', withRest, 100, 'keep'))).toBe('INVALID_RECORD');
+  });
+
   it('stops a bomb at its own limit, whatever the caller allows', () => {
-    const frame = compress(Buffer.alloc(2 ** 20));
+    const frame = zstdCompressSync(Buffer.alloc(2 ** 20));
     const bomb = Buffer.concat(Array.from({ length: DECOMPRESSED_BYTES_MAX / 2 ** 20 + 1 }, () => frame));
     expect(outcomeOf(() => decompress('zstd', bomb, Infinity, 'keep'))).toBe('MESSAGE_TOO_LARGE');
   });

@@ -1,7 +1,7 @@
 // The header of a record batch in format 2: https://kafka.apache.org/documentation/#recordbatch
+import { crc32c } from 'node:zlib';
 import { asBuffer, readInt64, writeInt64 } from '../bytes.ts';
 import { ErrorCode, KafkaError } from '../errors.ts';
-import { crc32c } from './crc32c.ts';
 
 export const BATCH_HEADER_BYTES = 61;
 export const MAGIC = 2;
@@ -130,11 +130,11 @@ export function isCompressed(batch: Uint8Array): boolean {
 }
 
 export function hasValidCrc(batch: Uint8Array): boolean {
-  return asBuffer(batch).readUInt32BE(AT.crc) === crc32c(batch, AT.attributes);
+  return asBuffer(batch).readUInt32BE(AT.crc) === crc32c(batch.subarray(AT.attributes));
 }
 
 export function updateCrc(batch: Uint8Array): void {
-  asBuffer(batch).writeUInt32BE(crc32c(batch, AT.attributes), AT.crc);
+  asBuffer(batch).writeUInt32BE(crc32c(batch.subarray(AT.attributes)), AT.crc);
 }
 
 /** Changes the batch in place. The CRC does not cover this field. */

@@ -1,10 +1,9 @@
 import { promisify } from 'node:util';
-import { gunzip, gunzipSync } from 'node:zlib';
+import { gunzip, gunzipSync, zstdDecompressSync } from 'node:zlib';
 import type { Compression } from '../header.ts';
 import { decompressLz4 } from './lz4.ts';
 import { tooLarge, undecodable } from './output.ts';
 import { decompressSnappy } from './snappy.ts';
-import { decompressZstd } from './zstd.ts';
 
 /** The records of one batch after decompression. A caller may set a lower limit. */
 export const DECOMPRESSED_BYTES_MAX = 64 * 2 ** 20;
@@ -14,13 +13,21 @@ function decompressGzip(input: Buffer, bytesMax: number): Buffer {
   try {
     return gunzipSync(input, { maxOutputLength: bytesMax });
   } catch (error) {
-    throw gzipError(error, bytesMax);
+    throw zlibError('gzip', error, bytesMax);
   }
 }
 
-function gzipError(error: unknown, bytesMax: number): Error {
+function decompressZstd(input: Buffer, bytesMax: number): Buffer {
+  try {
+    return zstdDecompressSync(input, { maxOutputLength: bytesMax, rejectGarbageAfterEnd: true });
+  } catch (error) {
+    throw zlibError('zstd', error, bytesMax);
+  }
+}
+
+function zlibError(compression: Compression, error: unknown, bytesMax: number): Error {
   const { code, message } = error as NodeJS.ErrnoException;
-  return code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge(bytesMax) : undecodable('gzip', message);
+  return code === 'ERR_BUFFER_TOO_LARGE' ? tooLarge(bytesMax) : undecodable(compression, message);
 }
 
 /** Like `decompress`, for output that is too large for the shared buffer. Gzip, the slowest, runs on another thread. */
@@ -34,7 +41,7 @@ export async function decompressLarge(
   const hint = Math.min(input.readUInt32LE(input.length - 4), bytesMax) + 1;
   const chunkSize = Math.max(hint, LARGE_CHUNK_BYTES_MIN);
   return promisify(gunzip)(input, { maxOutputLength: bytesMax, chunkSize }).catch((error: unknown) => {
-    throw gzipError(error, bytesMax);
+    throw zlibError('gzip', error, bytesMax);
   });
 }
 
