@@ -138,7 +138,7 @@ export class ContentConditions {
     const plain = { messageId, opaque: { body: false, text: false } };
     if (readings.some((one) => firstOf(asStored(one), plain).length === 0)) return { all: [[]] };
     const decoded = yield* decodeBody(content, this.#decoders());
-    const known = { messageId, decoded, opaque: opaqueTo(this.#query, decoded, content) };
+    const known = { messageId, decoded, opaque: opaqueTo(this.#query, decoded) };
     const compare = (stored: typeof readings, parse?: typeof boundedJsonOf): (readonly Difference[])[] => {
       const standard = standardReadingsOf(decoded, parse);
       // The standard form shows what an Any holds, so it alone says whether a condition may match in another spelling.

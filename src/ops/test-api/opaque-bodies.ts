@@ -2,11 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { brotliDecompressSync, inflateRawSync } from 'node:zlib';
 import { isTable } from '../../input/schemas/read.ts';
 import type { DecodedBody } from '../messages/decode/decode-body.ts';
-import { attributeValues } from '../trace/attribute-values.ts';
-import type { KeptContent } from '../trace/store.ts';
 import type { MessageQuery } from './requests.ts';
 import { boundedJsonOf } from './message-view.ts';
-import { textFinder } from '../../base/text-search.ts';
 
 // eslint-disable-next-line no-control-regex -- control characters are what tells binary data from text
 const NOT_IN_TEXT = /[\x00-\x08\x0e-\x1a]/;
@@ -19,30 +16,21 @@ const PROBE_BYTES_MAX = 64 * 1024;
 
 /** Which conditions could hold for what a consumer makes of a body, although they do not for what the broker has decoded. */
 export function opaqueTo(
-  { body: wantedBody, text: wantedText }: Pick<MessageQuery, 'body' | 'text'>,
-  { body, isGuess, layers, notes, schemaProblem }: DecodedBody,
-  content: KeptContent,
+  { body: wantedBody }: Pick<MessageQuery, 'body'>,
+  { body, isGuess, notes, schemaProblem }: DecodedBody,
 ): { readonly body: boolean; readonly text: boolean } {
   // Numbers and the symbols of enums are not in the bytes as text. `ContentConditions` reports a text beside a missing schema.
   if (schemaProblem !== undefined && schemaProblem.schemaFailure !== 'missing')
     return { body: wantedBody !== null, text: true };
-  const isBinary = isBinaryData(body);
-  const hasEncoding =
-    layers.length === 0 &&
-    attributeValues('content-encoding', content, '').some(
-      (name) => !/^(?:utf-?8|identity|binary)$/i.test(name),
-    );
-  const text = isBinary
-    ? hasEncoding || isCompressed(body) || hasInOtherCharset(body, wantedText)
-    : isWrappedInBase64(body);
+  // Binary data may hold any text: compressed, encrypted, or in another character set.
+  const text = isBinaryData(body) || isWrappedInBase64(body);
   const isByFieldNumber = isTable(wantedBody) && Object.keys(wantedBody).every((key) => /^\d+$/.test(key));
   const hasFailed = !isGuess && notes.length > 0;
-  // A string stands for the whole body, so bytes that claim no encoding simply differ from it. Null stands for a tombstone.
+  // A string stands for the whole body, so any other text simply differs from it. Null stands for a tombstone.
   if (typeof wantedBody === 'string') return { text, body: text || hasFailed };
   return {
     text,
-    body:
-      wantedBody !== null && (isGuess ? !isByFieldNumber : isBinary || hasFailed || text || isLaxJson(body)),
+    body: wantedBody !== null && (isGuess ? !isByFieldNumber : hasFailed || text || isLaxJson(body)),
   };
 }
 
@@ -60,17 +48,6 @@ function isCompressed(bytes: Buffer): boolean {
       return error instanceof RangeError;
     }
   });
-}
-
-function hasInOtherCharset(bytes: Buffer, text: string | undefined): boolean {
-  if (text === undefined) return false;
-  const forms = [
-    Buffer.from(text, 'latin1'),
-    Buffer.from(text, 'utf16le'),
-    Buffer.from(text, 'utf16le').swap16(),
-  ];
-  const all = bytes.toString('latin1');
-  return forms.some((form) => textFinder(form.toString('latin1'))(all) >= 0);
 }
 
 /** Many words and ids are valid Base64, so it counts only around JSON or compressed data. */
