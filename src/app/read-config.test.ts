@@ -24,8 +24,7 @@ describe('a configuration file', () => {
   it.each<[string, string | Buffer, string]>([
     ['only a comment', '# To do\n', '{}'],
     ['empty groups', 'connectors:\n  aws:\nstore:\n', '{}'],
-    ['UTF-16', Buffer.from('\ufeffhost: 127.0.0.2\r\n', 'utf16le'), 'host: 127.0.0.2'],
-    ['Windows-1252', Buffer.from('store: { path: \x80\xfc }', 'latin1'), 'store: { path: €ü }'],
+    ['a byte order mark and CRLF', '\ufeffhost: 127.0.0.2\r\n', 'host: 127.0.0.2'],
     [
       'choices in any case',
       'store: { engine: Memory }\nlog: { level: WARN }',

@@ -25,11 +25,11 @@ function loginWith(setting: 'credentialsFilename' | 'nkeyFilename', text: string
   const folder = temporaryFolder();
   onTestFinished(() => folder.remove());
   const path = join(folder.path, 'file');
-  writeFileSync(path, Buffer.from(`\ufeff${text}`, 'utf16le'));
+  writeFileSync(path, `\ufeff${text}`);
   return authenticatorOf(natsFiles(configFrom({ nats: { [setting]: path } }).nats))?.('nonce');
 }
 
-describe('NATS credential files in UTF-16 with CRLF', () => {
+describe('NATS credential files with a byte order mark and CRLF', () => {
   it('give the JWT and the key', () => {
     const nkey = user.getPublicKey();
     expect(loginWith('credentialsFilename', creds)).toMatchObject({ jwt: 'a.b.c', nkey });

@@ -1,5 +1,6 @@
 // The forms in which KubeMQ and its operator write values.
 import { resolve } from 'node:path';
+import { NOT_UTF8, tryDecodeUtf8 } from '../../input/files/encoding.ts';
 import { fromBase64 } from '../../base/base64.ts';
 import { tryJson } from '../../input/files/json.ts';
 import { ContentError } from '../../input/files/problem.ts';
@@ -18,8 +19,17 @@ const LOG_LEVELS: ReadonlyMap<string, string> = new Map([
 const GUARDING_SECTION = /(^\[{0,2}|")(api|authentication|authorization|connectors|security)"? *[\].:]/im;
 
 /** Undefined unless the text is base64, which may be wrapped. */
+function bytesInBase64(text: string): Buffer | undefined {
+  return fromBase64(text.trim().replace(/[\r\n]/g, ''));
+}
+
+/** Undefined unless the text is base64. Throws ContentError if that holds anything but UTF-8 text. */
 export function decodeBase64(text: string): string | undefined {
-  return fromBase64(text.trim().replace(/[\r\n]/g, ''))?.toString();
+  const bytes = bytesInBase64(text);
+  if (bytes === undefined) return undefined;
+  const decoded = tryDecodeUtf8(bytes);
+  if (decoded === undefined) throw new ContentError(`is base64, but ${NOT_UTF8}`);
+  return decoded;
 }
 
 function decodeJson(text: string): unknown {
@@ -81,7 +91,8 @@ export function zeroAs(limit: number): { convert: (text: string) => unknown; not
 
 /** Whether `CONFIG` holds or names a file that could guard one of KubeMQ's ports. Other programs use that variable too. */
 export function isGuardingFile(text: string, ownFile: string | undefined): boolean {
-  if (!/\.(ya?ml|toml)$/i.test(text)) return GUARDING_SECTION.test((decodeBase64(text) ?? text).trim());
+  if (!/\.(ya?ml|toml)$/i.test(text))
+    return GUARDING_SECTION.test((bytesInBase64(text)?.toString() ?? text).trim());
   if (ownFile !== undefined && resolve(ownFile) === resolve(text)) return false;
   try {
     return GUARDING_SECTION.test(readTextFile('CONFIG', text));

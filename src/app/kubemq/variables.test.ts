@@ -134,6 +134,7 @@ describe('a variable that guards a port in KubeMQ', () => {
     ['CONNECTORS_AWS_CREDENTIALS_DATA', '{"shop":"hunter2"}'],
     ['CONNECTORS_AWS_CREDENTIALS_DATA', JSON.stringify({ ...KEY, accessKeyId: 'a hunter2' })],
     ['CONNECTORS_AWS_CREDENTIALS_DATA', 'null'],
+    ['CONNECTORS_AWS_CREDENTIALS_DATA', btoa(JSON.stringify({ ...KEY, secretAccessKey: 'Latin-1 grün' }))],
     ['CONNECTORS_AWS_CREDENTIALS_DATA', '[]'],
     ['CONNECTORS_AMQP_CREDENTIALS_DATA', 'hunter2'],
     ['CONNECTORS_KAFKA_DEFAULT_PASS', 'hunter2'],

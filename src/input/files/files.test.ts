@@ -34,34 +34,42 @@ describe('decodeText', () => {
 
   it.each([
     ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${windows}`)],
-    ['UTF-16 LE', Buffer.from(`\ufeff${windows}`, 'utf16le')],
-    ['UTF-16 BE', Buffer.from(`\ufeff${windows}`, 'utf16le').swap16()],
-    ['UTF-16 LE without a byte order mark', Buffer.from(text, 'utf16le')],
-    ['UTF-16 BE without a byte order mark', Buffer.from(text, 'utf16le').swap16()],
-    ['Windows-1252', Buffer.from('team: \x84Gru\xdf\x93 M\xfcller\x92s 5 \x80\r\nnext: 1\r\n', 'latin1')],
     ['CR line endings', Buffer.from(text.replaceAll('\n', '\r'))],
   ])('reads %s', (_what, bytes) => {
     expect(decodeText(bytes)).toBe(text);
   });
 
-  it('keeps the UTF-8 of a file that has a few Windows-1252 bytes', () => {
-    const bytes = Buffer.concat([Buffer.from('a: Žižek\nb: Müller # '), Buffer.from('Größe', 'latin1')]);
-    expect(decodeText(bytes)).toBe('a: Žižek\nb: Müller # Größe');
-  });
-
-  it('names the line where UTF-16 was appended to UTF-8', () => {
-    const bytes = Buffer.concat([Buffer.from('host: here\n'), Buffer.from('api: { port: 1 }\n', 'utf16le')]);
-    expect(errorOf(() => decodeText(bytes))).toMatch(/^f:2: .*Save it as UTF-8/);
+  it.each([
+    ['UTF-16 LE', Buffer.from(`\ufeff${windows}`, 'utf16le'), 1],
+    ['UTF-16 BE', Buffer.from(`\ufeff${windows}`, 'utf16le').swap16(), 1],
+    ['UTF-16 LE without a byte order mark', Buffer.from('a: 1\n', 'utf16le'), 1],
+    ['UTF-16 BE without a byte order mark', Buffer.from('a: 1\n', 'utf16le').swap16(), 1],
+    ['Windows-1252', Buffer.from('a: 1\r\nteam: M\xfcller\r\n', 'latin1'), 2],
+    [
+      'UTF-16 that was appended to UTF-8',
+      Buffer.concat([Buffer.from(text), Buffer.from('a: 1\n', 'utf16le')]),
+      3,
+    ],
+  ])('refuses %s, and names the file, the line and the remedy', (_what, bytes, line) => {
+    const path = fileWith(bytes);
+    const remedy = 'the file is not UTF-8 text. Save it as UTF-8. In Windows PowerShell';
+    for (const read of [readTextFile, readCredentialFile])
+      expect(() => read('KEY', path)).toThrow(`KEY: ${path}:${line}: ${remedy}`);
+    expect(() => readPemFile('KEY', path)).toThrow(`KEY: ${path} is not in PEM format: ${remedy}`);
+    expect(readSharedSecretFile('KEY', path)).toEqual({
+      secret: bytes,
+      warning: expect.stringContaining(remedy),
+    });
   });
 });
 
 describe('credential files', () => {
   const pem = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 
-  it('are read from UTF-16 with CRLF', () => {
-    const saved = (text: string): string =>
-      fileWith(Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'));
+  it('are read with a byte order mark and CRLF', () => {
+    const saved = (text: string): string => fileWith(`\ufeff${text.replaceAll('\n', '\r\n')}`);
     expect(readPemFile('CA', saved(pem))).toBe(pem);
+    expect(readPemFile('CA', saved(`${pem}\ufeff${pem}`))).toBe(pem + pem);
     expect(readCredentialFile('TOKEN', saved('abc\n\n'))).toBe('abc');
   });
 
@@ -71,7 +79,7 @@ describe('credential files', () => {
   });
 
   it.each([readPemFile, readCredentialFile, readSharedSecretFile])('must not be empty: %#', (read) => {
-    for (const content of ['', '\r\n', Buffer.from('\ufeff\r\n', 'utf16le')])
+    for (const content of ['', '\r\n', '\ufeff\r\n'])
       expect(() => read('KEY', fileWith(content))).toThrow(/^KEY: .* is empty/);
   });
 

@@ -1,7 +1,6 @@
-import { isUtf8 } from 'node:buffer';
 import { closeSync, openSync, readSync } from 'node:fs';
 import { reasonOf } from '../../base/file-error.ts';
-import { decodeText } from './encoding.ts';
+import { decodeText, NOT_UTF8, tryDecodeUtf8 } from './encoding.ts';
 import { ContentError } from './problem.ts';
 
 const PEM_START = '-----BEGIN';
@@ -51,7 +50,7 @@ function readBounded(path: string): Buffer | undefined {
   }
 }
 
-/** The text of the file that `setting` names, in any encoding that `decodeText` knows. Throws FileError. */
+/** The text of the file that `setting` names, which must be UTF-8. Throws FileError. */
 export function readTextFile(setting: string, path: string): string {
   const bytes = readBytes(setting, path);
   try {
@@ -71,49 +70,52 @@ export function readCredentialFile(setting: string, path: string): string {
 
 /** The certificates or the key in a PEM file. Throws FileError. */
 export function readPemFile(setting: string, path: string): string {
-  const text = textOrUndefined(readBytes(setting, path));
-  if (text?.trim() === '') throw emptyFile(setting, path);
-  const pem = text === undefined ? undefined : pemIn(text);
+  const advice = 'Convert DER or PKCS #12 files with openssl';
+  const bytes = readBytes(setting, path);
+  let text: string;
+  try {
+    text = decodeText(bytes);
+  } catch (error) {
+    if (!(error instanceof ContentError)) throw error;
+    throw new FileError(`${setting}: ${path} is not in PEM format: ${error.message}. ${advice}`, {
+      cause: error,
+    });
+  }
+  if (text.trim() === '') throw emptyFile(setting, path);
+  const pem = pemIn(text);
   if (pem !== undefined) return pem;
-  throw new FileError(
-    `${setting}: ${path} is not in PEM format: it has no "${PEM_START}" line. Convert DER or PKCS #12 files with openssl`,
-  );
+  throw new FileError(`${setting}: ${path} is not in PEM format: it has no "${PEM_START}" line. ${advice}`);
 }
 
 /** PEM text that may be indented, base64-encoded, or on one line with `\n` for its line breaks. Undefined: it is not PEM. */
 export function pemIn(text: string): string | undefined {
-  const plain = text.includes(PEM_START) ? text : textOrUndefined(Buffer.from(text, 'base64'));
+  const plain = text.includes(PEM_START) ? text : tryDecodeUtf8(Buffer.from(text, 'base64'));
   if (plain?.includes(PEM_START) !== true) return undefined;
-  return trimLines(plain.replace(/(?:\\r)?\\n/g, '\n').replaceAll('\ufeff', ''));
+  return trimLines(plain.replace(/(?:\\r)?\\n/g, '\n'));
 }
 
 /**
- * The keys that a file with a shared secret can stand for. A UTF-8 file has one: its text without the white space around it.
- * For any other file the key depends on how the other party reads it, so the result has each reading: the decoded text, the
- * bytes read as UTF-8, and the bytes as they are. Throws FileError.
+ * The text of a UTF-8 file without the white space around it, or the bytes of any other file as they are. A text in another encoding cannot be
+ * told from a binary secret, so such a file comes with a warning. Throws FileError.
  */
-export function readSharedSecretFile(setting: string, path: string): readonly Buffer[] {
+export function readSharedSecretFile(
+  setting: string,
+  path: string,
+): { readonly secret: Buffer; readonly warning?: string } {
   const bytes = readBytes(setting, path);
-  const asUtf8 = bytes.toString('utf8').trim();
-  const decoded = textOrUndefined(bytes)?.trim();
-  if (asUtf8 === '' || decoded === '') throw emptyFile(setting, path);
-  if (isUtf8(bytes) && !bytes.includes(0)) return [Buffer.from(asUtf8)];
-  return [...(decoded === undefined ? [] : [Buffer.from(decoded)]), Buffer.from(asUtf8), bytes];
+  const text = tryDecodeUtf8(bytes)?.trim();
+  if (text === '') throw emptyFile(setting, path);
+  if (text !== undefined) return { secret: Buffer.from(text) };
+  return {
+    secret: bytes,
+    warning: `${setting}: all ${bytes.length} bytes of ${path} are taken as a binary secret. If it should hold a text, tokens will be refused: ${NOT_UTF8}`,
+  };
 }
 
 export function emptyFile(setting: string, path: string): FileError {
   return new FileError(
     `${setting}: ${path} is empty. Check the command or the mount that should have filled it`,
   );
-}
-
-function textOrUndefined(bytes: Buffer): string | undefined {
-  try {
-    return decodeText(bytes);
-  } catch (error) {
-    if (error instanceof ContentError) return undefined;
-    throw error;
-  }
 }
 
 function trimLines(text: string): string {

@@ -161,7 +161,7 @@ export const authenticationSettings = v.object({
     ),
     filePath: textSetting(
       '',
-      'Path of a file with the verification key, instead of `AUTHENTICATION_JWT_CONFIG_KEY`.',
+      'Path of a file with the verification key, instead of `AUTHENTICATION_JWT_CONFIG_KEY`. A shared secret is the text of a UTF-8 file without the white space around it, or all bytes of a binary file.',
     ),
     signatureType: choiceSetting(
       ['HS256', 'HS384', 'HS512', 'RS256', 'RS384', 'RS512', 'ES256', 'ES384', 'ES512'],

@@ -217,15 +217,17 @@ describe('tokens', () => {
   const binary = Buffer.from(Array.from({ length: 48 }, (_, index) => (index * 37 + 200) % 256));
   it.each([
     ['UTF-8 with a byte order mark and CRLF', Buffer.from(`\ufeff${SECRET}\r\n`), Buffer.from(SECRET)],
-    ['UTF-16', Buffer.from(`\ufeff${SECRET}\r\n`, 'utf16le'), Buffer.from(SECRET)],
-    ['Windows-1252', Buffer.from(`${SECRET}\x80`, 'latin1'), Buffer.from(`${SECRET}€`)],
     ['several CRLF lines', Buffer.from(`${SECRET}\r\nmore\r\n`), Buffer.from(`${SECRET}\r\nmore`)],
     ['binary', binary, binary],
-    ['binary that the issuer reads as UTF-8', binary, Buffer.from(binary.toString('utf8').trim())],
   ])('are verified with a secret file in %s', async (_what, content, secret) => {
     const filePath = join(folder.path, 'secret');
     writeFileSync(filePath, content);
-    const verifier = new TokenVerifier({ ...config, key: '', filePath }, clock);
+    const warnings: string[] = [];
+    const verifier = new TokenVerifier({ ...config, key: '', filePath }, clock, {
+      warn: (text) => warnings.push(text),
+    });
+    expect(verifier.refresh()).toBe(false);
+    expect(warnings).toEqual(content === binary ? [expect.stringContaining('taken as a binary secret')] : []);
     const signed = (by: Buffer) =>
       new SignJWT({ ClientID: 'alice' }).setProtectedHeader({ alg: 'HS256' }).sign(by);
     expect(await verifier.verify(await signed(secret))).toBe('alice');

@@ -125,7 +125,13 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
         ? new (await import('./quotas.ts')).UserQuotas(quotas, realTime(clock), log)
         : undefined,
     verifier:
-      tokens && new tokens.TokenVerifier(jwtConfig, clock, { ...authentication, provider, isLocalName }),
+      tokens &&
+      new tokens.TokenVerifier(jwtConfig, clock, {
+        ...authentication,
+        provider,
+        isLocalName,
+        warn: (text) => log.warn(text),
+      }),
     users: directory,
     readPolicy: policies?.readPolicy,
   });

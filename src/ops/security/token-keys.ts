@@ -9,23 +9,20 @@ const FILE_SETTING = 'AUTHENTICATION_JWT_CONFIG_FILE_PATH';
 /** The size of SHA-256's output, which RFC 7518, section 3.2, requires of a key for HS256. */
 const SECRET_BYTES_MIN = 32;
 
-/**
- * The keys that verify tokens: one, unless a secret file is not UTF-8 text (see `readSharedSecretFile`).
- * Throws an error that names the setting.
- */
-export function readTokenKeys({
-  key,
-  filePath,
-  signatureType,
-}: AuthenticationConfig['jwtConfig']): readonly KeyObject[] {
+/** The key that verifies tokens. Throws an error that names the setting. */
+export function readTokenKey({ key, filePath, signatureType }: AuthenticationConfig['jwtConfig']): {
+  readonly key: KeyObject;
+  readonly warning?: string | undefined;
+} {
   if (signatureType.startsWith('HS')) {
-    const secrets = key === '' ? readSharedSecretFile(FILE_SETTING, filePath) : [Buffer.from(key.trim())];
-    if (secrets.some((secret) => secret.length < SECRET_BYTES_MIN))
+    const { secret, warning } =
+      key === '' ? readSharedSecretFile(FILE_SETTING, filePath) : { secret: Buffer.from(key.trim()) };
+    if (secret.length < SECRET_BYTES_MIN)
       throw new Error(
         `${key === '' ? FILE_SETTING : KEY_SETTING}: the secret has fewer than ${SECRET_BYTES_MIN} bytes, so anyone who sees a token could ` +
           'guess it and sign others. Create one with `openssl rand -hex 32`, and sign the tokens with that',
       );
-    return secrets.map((secret) => createSecretKey(secret));
+    return { key: createSecretKey(secret), warning };
   }
   const place = { dataSetting: KEY_SETTING, data: key, fileSetting: FILE_SETTING, file: filePath };
   const advice = `${signatureType} (AUTHENTICATION_JWT_CONFIG_SIGNATURE_TYPE) needs a public key or a certificate in PEM format`;
@@ -36,14 +33,10 @@ export function readTokenKeys({
     throw new Error(`${describeError(error)}. ${advice}`, { cause: error });
   }
   try {
-    return [createPublicKey(pem)];
+    return { key: createPublicKey(pem) };
   } catch (error) {
     throw new Error(`${settingOf(place)}: the key cannot be used (${describeError(error)}). ${advice}`, {
       cause: error,
     });
   }
-}
-
-export function areSameKeys(a: readonly KeyObject[], b: readonly KeyObject[]): boolean {
-  return a.length === b.length && a.every((key, index) => b[index]?.equals(key) === true);
 }

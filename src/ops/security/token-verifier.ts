@@ -7,7 +7,7 @@ import { BrokerError } from '../../core/errors.ts';
 import { TOKEN_CHARS_MAX } from '../../transport/net/credentials.ts';
 import { splitAudiences, type AuthenticationConfig } from '../config/security.ts';
 import { groupsInClaim, isGroupName } from './groups.ts';
-import { areSameKeys, readTokenKeys } from './token-keys.ts';
+import { readTokenKey } from './token-keys.ts';
 import type { OidcProvider } from './oidc.ts';
 
 /** The size of the cache of verified tokens. The oldest entry is evicted first. */
@@ -36,6 +36,8 @@ interface Trust {
   readonly provider?: OidcProvider | undefined;
   /** Whether a name is closed to the provider's tokens now. */
   readonly isLocalName?: (name: string) => boolean;
+  /** Gets the doubt about a key that was read, once for each key. */
+  readonly warn?: (text: string) => void;
 }
 
 /** Verifies JSON Web Tokens (RFC 7519) with the configured key and algorithm, or with the keys of a provider. */
@@ -46,16 +48,22 @@ export class TokenVerifier implements Identity {
   readonly #known = new Map<string, VerifiedToken>();
   readonly #watches = new Set<Watch>();
   readonly #trust: Trust;
-  #keys: readonly KeyObject[];
+  /** Undefined if only the provider's tokens count. */
+  #key: KeyObject | undefined;
+  /** Counts the changes of this key and of the provider's. */
+  #keyChanges = 0;
 
   /** Throws an error that names the setting when there is no usable key. */
   constructor(config: AuthenticationConfig['jwtConfig'], clock: Clock, trust: Trust = {}) {
     this.#trust = trust;
     this.#config = config;
     this.#clock = clock;
-    this.#keys =
-      trust.provider !== undefined && config.key + config.filePath === '' ? [] : readTokenKeys(config);
-    if (trust.provider !== undefined) trust.provider.onNewKeys = () => this.#replaceKeys([...this.#keys]);
+    if (trust.provider === undefined || config.key + config.filePath !== '') {
+      const { key, warning } = readTokenKey(config);
+      this.#key = key;
+      if (warning !== undefined) trust.warn?.(warning);
+    }
+    if (trust.provider !== undefined) trust.provider.onNewKeys = () => this.#keysChanged();
   }
 
   known(token: string): string | undefined {
@@ -67,13 +75,13 @@ export class TokenVerifier implements Identity {
   }
 
   async verify(token: string): Promise<string> {
-    const keys = this.#keys;
-    const known = token.length > TOKEN_CHARS_MAX ? undefined : await this.#read(token, keys);
+    const keyChanges = this.#keyChanges;
+    const known = token.length > TOKEN_CHARS_MAX ? undefined : await this.#read(token);
     if (known === undefined) {
       throw new BrokerError('unauthenticated', 'the token is not valid');
     }
     // If the key was replaced during verification, the result is valid for this call but is not cached.
-    if (keys === this.#keys) this.#remember(token, known);
+    if (keyChanges === this.#keyChanges) this.#remember(token, known);
     return known.principal;
   }
 
@@ -97,7 +105,7 @@ export class TokenVerifier implements Identity {
   }
 
   async #verifyAgain(watch: Watch): Promise<void> {
-    if ((await this.#read(watch.token, this.#keys).catch(() => undefined)) === undefined) this.#end(watch);
+    if ((await this.#read(watch.token).catch(() => undefined)) === undefined) this.#end(watch);
   }
 
   #end(watch: Watch): void {
@@ -114,10 +122,12 @@ export class TokenVerifier implements Identity {
   /** Reads the key again. If it changed, clears the cache, verifies the watched tokens again and returns true. */
   refresh(): boolean {
     void this.#trust.provider?.refresh();
-    if (this.#keys.length === 0) return false;
-    const keys = readTokenKeys(this.#config);
-    if (areSameKeys(keys, this.#keys)) return false;
-    this.#replaceKeys(keys);
+    if (this.#key === undefined) return false;
+    const { key, warning } = readTokenKey(this.#config);
+    if (key.equals(this.#key)) return false;
+    this.#key = key;
+    if (warning !== undefined) this.#trust.warn?.(warning);
+    this.#keysChanged();
     return true;
   }
 
@@ -135,13 +145,13 @@ export class TokenVerifier implements Identity {
     return isFromProvider && this.#trust.isLocalName?.(nameOf(principal)) === true;
   }
 
-  #replaceKeys(keys: readonly KeyObject[]): void {
-    this.#keys = keys;
+  #keysChanged(): void {
+    this.#keyChanges++;
     this.#known.clear();
     for (const watch of this.#watches) void this.#verifyAgain(watch);
   }
 
-  async #read(token: string, keys: readonly KeyObject[]): Promise<VerifiedToken | undefined> {
+  async #read(token: string): Promise<VerifiedToken | undefined> {
     const { jwtAudience: audience = '', jwtIssuer: issuer = '', provider } = this.#trust;
     const time = { clockTolerance: CLOCK_TOLERANCE_SECONDS, currentDate: new Date(this.#clock.now()) };
     const options = {
@@ -150,8 +160,8 @@ export class TokenVerifier implements Identity {
       ...(audience !== '' && { audience: splitAudiences(audience) }),
       ...(issuer !== '' && { issuer }),
     };
-    for (const key of keys) {
-      const known = await this.#identify(jwtVerify(token, key, options).then(({ payload }) => payload));
+    if (this.#key !== undefined) {
+      const known = await this.#identify(jwtVerify(token, this.#key, options).then(({ payload }) => payload));
       if (known !== undefined) return known;
     }
     const known = provider && (await this.#identify(provider.verify(token, time), provider));

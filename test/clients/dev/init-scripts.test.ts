@@ -19,6 +19,7 @@ describe.skipIf(process.platform === 'win32')('init scripts', () => {
       '1-windows.sh': '\uFEFF#!/no/such/place/sh\r\nset -e\r\necho "out:$(basename "$0")"\r\n',
       '2-fails.sh': '#!/bin/sh -e\necho out:stderr >&2\nsh -c "exit 3"\necho out:never',
       '3-no-interpreter.py': '#!/usr/bin/env no-such-python\n',
+      '3-utf16.sh': Buffer.from('echo out:never', 'utf16le'),
       '4-folder.sh': 'cat note.txt',
       'note.txt': 'out:note',
       '0/nested.sh': 'echo out:nested',
@@ -36,11 +37,12 @@ describe.skipIf(process.platform === 'win32')('init scripts', () => {
       '1-windows.sh SUCCESSFUL',
       '2-fails.sh ERROR',
       '3-no-interpreter.py ERROR',
+      '3-utf16.sh ERROR',
       '4-folder.sh SUCCESSFUL',
       'nested.sh SUCCESSFUL',
     ]);
     expect(dev.logged.join('\n')).toMatch(
-      /2-fails.sh failed: it exited with 3[^]*its interpreter no-such-python cannot be started/,
+      /2-fails.sh failed: it exited with 3[^]*its interpreter no-such-python cannot be started[^]*3-utf16.sh failed: the file is not UTF-8/,
     );
   });
 

@@ -7,7 +7,7 @@ import { TestAuthority, writePems } from '../../support/harness/certificates.ts'
 
 type Variables = Readonly<Record<string, string>>;
 
-const conf = (text: string, name = 'rabbitmq.conf'): Variables => ({
+const conf = (text: string | Buffer, name = 'rabbitmq.conf'): Variables => ({
   RABBITMQ_CONFIG_FILE: join(folderWith({ [name]: text }), 'rabbitmq'),
 });
 const read = (variables: Variables) =>
@@ -79,6 +79,23 @@ describe('rabbitmq.conf', () => {
     expect(config.connectors).toMatchObject({ [connector]: { [setting]: false } });
     expect(warnings).toContainEqual(expect.stringContaining(reason));
   });
+
+  it.each(['utf16le', 'latin1'] as const)(
+    'in %s keeps the ports closed that it may guard',
+    async (encoding) => {
+      const { config, warnings } = await read(conf(Buffer.from('default_pass = grün', encoding)));
+      const off = { enable: false };
+      expect(config.connectors).toMatchObject({
+        amqp: { ...off, managementEnable: false },
+        mqtt: off,
+        stomp: off,
+      });
+      expect(
+        warnings.filter((text) => text.includes('rabbitmq.conf:1: the file is not UTF-8 text')),
+      ).toHaveLength(1);
+      expect(warnings).toContainEqual(expect.stringContaining('So AMQP stays closed'));
+    },
+  );
 
   it('starts without the protocol that it keeps closed, unless its switch is set', async () => {
     const variables = conf('[{rabbit, [{tcp_listeners, []}, {ssl_listeners, [5671]}]}].', 'advanced.config');

@@ -324,10 +324,10 @@ describe('importing RabbitMQ definitions', () => {
 
 describe('polymq import', () => {
   it.for(['elasticmq.conf', 'goaws.yaml', 'template.yaml', 'serverless.yml', 'definitions.json'])(
-    'recognizes %s by its content, also in UTF-16 with Windows line endings',
+    'recognizes %s by its content, also with a byte order mark and Windows line endings',
     async (name) => {
       const text = `\ufeff${readFileSync(sample(name), 'utf8').replaceAll('\n', '\r\n')}`;
-      const { code, out } = await polymq(['import', written({ 'file.txt': Buffer.from(text, 'utf16le') })]);
+      const { code, out } = await polymq(['import', written({ 'file.txt': text })]);
       expect({ code, out }).toEqual({ code: 0, out: (await polymq(['import', sample(name)])).out });
     },
   );

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { runCli } from '../../support/broker/cli.ts';
+import { folderWith } from '../../support/broker/dev.ts';
 import { useServer } from '../../support/broker/server.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
@@ -79,11 +80,16 @@ describe('send', () => {
     expect((await polymq('receive restored -n 9')).out).toBe(FIVE);
   });
 
-  it('says when it converts lines to UTF-8', async () => {
-    expect((await polymq('send latin --lines', Buffer.from('caf\xe9\n', 'latin1'))).error).toContain(
-      'converted',
-    );
+  it('refuses lines that are not UTF-8, and sends nothing of such a file', async () => {
+    const lines = Buffer.from(`${'fine\n'.repeat(2000)}caf\xe9`, 'latin1');
+    const file = join(folderWith({ 'lines.txt': lines }), 'lines.txt');
+    expect(await polymq(`send latin --lines --file ${file}`)).toMatchObject({
+      code: 1,
+      error: expect.stringContaining(`${file}:2001: the file is not UTF-8 text`),
+    });
+    expect((await polymq('send latin --lines', lines.subarray(-9))).error).toContain('standard input:2: ');
     expect((await polymq('send latin --lines', 'café\n')).error).toBe('');
+    expect((await polymq('receive latin -n 9')).out).toBe('café\n');
   });
 });
 

@@ -92,7 +92,7 @@ async function filters(t: Talk): Promise<void> {
     { body: `[${body}]`, attributes },
     { body, attributes: { ...attributes, 'polymq-hops': '16' } },
     { body: ` \n${body}`, attributes: { ...attributes, v: 'x15x', 'polymq-hops': '15' } },
-    { body: Buffer.from(`\ufeff${body}`, 'utf16le'), attributes },
+    { body: Buffer.from(`\ufeff${body}`), attributes },
   ]);
   const got = await t.take('A filter', await client.consume(to), 4);
   check(

@@ -86,7 +86,7 @@ export async function spawnDev(
 }
 
 /** A folder with these files, none of them executable, for the length of the test. */
-export function folderWith(files: Environment): string {
+export function folderWith(files: Readonly<Record<string, string | Buffer>>): string {
   const folder = temporaryFolder();
   onTestFinished(() => folder.remove());
   for (const [name, text] of Object.entries(files)) {

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
-import { readdir, readFile } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { nkeys } from '@nats-io/transport-node';
+import { FileError, readTextFile } from '../../../input/files/read-file.ts';
 import { JOINED_FOLDER } from '../../cluster/inventory/joined-file.ts';
 import { DESCRIPTORS } from '../../serving/connectors.ts';
 import { formatDay, issueCertificate } from '../security/certificates.ts';
@@ -133,9 +134,10 @@ async function hostFolder(
   const subject = { hosts: [...new Set([host, ...LOCAL_NAMES])], isAlsoClient: true };
   const issued = await issueCertificate(secrets.authority, subject, terminal.clock.now());
   // While the authority is being replaced, an added host must trust the old one too.
+  const trusted = join(folder, 'ca.pem');
   const tls = {
     ...issued,
-    authority: await readFile(join(folder, 'ca.pem'), 'utf8').catch(() => issued.authority),
+    authority: existsSync(trusted) ? readTrusted(trusted) : issued.authority,
   };
   const settings: Record<string, unknown> = {
     host: bindAddressOf(host),
@@ -170,4 +172,12 @@ Then check the cluster from here:
   . ${quoteForShell(join(folder, 'admin.env'))}
   polymq cluster status
 `;
+}
+
+function readTrusted(path: string): string {
+  try {
+    return readTextFile('ca.pem', path);
+  } catch (error) {
+    throw error instanceof FileError ? nothingWritten(error.message) : error;
+  }
 }

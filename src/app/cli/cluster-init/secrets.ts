@@ -3,6 +3,8 @@ import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as v from 'valibot';
+import { decodeText } from '../../../input/files/encoding.ts';
+import { ContentError } from '../../../input/files/problem.ts';
 import { reasonOf } from '../../../base/file-error.ts';
 import { createAuthority } from '../security/certificates.ts';
 import { nothingWritten } from '../security/new-files.ts';
@@ -49,14 +51,15 @@ export function formatSecrets(secrets: ClusterSecrets): string {
 
 export async function readSecrets(folder: string): Promise<ClusterSecrets> {
   const path = join(folder, SECRETS_FILE);
-  const text = await readFile(path, 'utf8').catch((error: unknown) => {
+  const bytes = await readFile(path).catch((error: unknown) => {
     throw nothingWritten(
       `${path} cannot be read: ${reasonOf(error)}. Give the folder in which the cluster was first set up`,
     );
   });
   try {
-    return v.parse(secretsSchema, JSON.parse(text));
-  } catch {
+    return v.parse(secretsSchema, JSON.parse(decodeText(bytes)));
+  } catch (error) {
+    if (error instanceof ContentError) throw nothingWritten(error.inFile(path));
     // The parsers' messages would quote the secrets.
     throw nothingWritten(`${path} is damaged. Restore it from a copy`);
   }

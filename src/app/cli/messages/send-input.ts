@@ -4,7 +4,6 @@ import { reasonOf } from '../../../base/file-error.ts';
 import { ContentError } from '../../../input/files/problem.ts';
 import { linesOf } from '../terminal/input-lines.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
-import { Warnings } from '../broker/warnings.ts';
 
 export interface SendOptions {
   readonly to: 'queue' | 'log' | 'events' | 'exchange';
@@ -55,20 +54,17 @@ export async function* bodies(
     yield { body: message, bodyEncoding: 'text' };
     return;
   }
-  const input = file === undefined || file === '-' ? standardInput(terminal, lines) : [readBody(file)];
+  const path = file === '-' ? undefined : file;
+  const input = path === undefined ? standardInput(terminal, lines) : [readBody(path)];
   if (lines === true) {
-    const warnings = new Warnings(terminal);
-    const warn = (): void =>
-      warnings.print([
-        'The input is not UTF-8, so its lines are converted to UTF-8. Without --lines, bytes stay as they are.',
-      ]);
     try {
-      for await (const body of linesOf(input, jsonl === true ? undefined : warn))
-        yield { body, bodyEncoding: 'text' };
+      // A file is checked to its end first, so that it can be corrected and sent again without duplicates.
+      const texts = path === undefined ? linesOf(input) : await Array.fromAsync(linesOf(input));
+      for await (const body of texts) yield { body, bodyEncoding: 'text' };
     } catch (error) {
       if (!(error instanceof ContentError)) throw error;
       throw new CommandFailure(EXIT.failed, [
-        `${jsonl === true ? '--jsonl' : '--lines'} needs text: ${error.message}`,
+        `${jsonl === true ? '--jsonl' : '--lines'}: ${error.inFile(path ?? 'standard input')}`,
       ]);
     }
     return;

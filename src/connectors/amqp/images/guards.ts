@@ -1,6 +1,6 @@
 /** RabbitMQ's settings that guard a port. Each takes effect, or its port stays closed. */
 import { readPemFile } from '../../../input/files/read-file.ts';
-import type { ConfigEntry } from './config-files.ts';
+import { UNDECODED_FILE, type ConfigEntry } from './config-files.ts';
 import type { Entries } from './entries.ts';
 import { tlsFilesProblem } from '../../../input/files/key-pair.ts';
 
@@ -34,6 +34,9 @@ const OWN_MECHANISMS = ['PLAIN', 'AMQPLAIN', 'ANONYMOUS'];
 
 /** Call it after the users and the definitions have been read. */
 export function readGuards(entries: Entries, given: Given): void {
+  for (const file of entries.take(new RegExp(`^${UNDECODED_FILE}$`)))
+    for (const closed of [AMQP, MQTT, STOMP, MANAGEMENT])
+      close(entries, closed, file, 'may guard a port, but is not UTF-8');
   const noPlain = entries.take(/^listeners\.tcp$/).find(({ value }) => value === 'none');
   const isTlsOnly = readTls(entries, noPlain !== undefined, given);
   const requireTls = (closed: Part, entry: ConfigEntry | undefined): void => {

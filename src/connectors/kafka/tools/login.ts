@@ -1,6 +1,6 @@
 /** The SASL login that a file of client properties asks for. */
 import { pbkdf2Sync, randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
+import { readTextFile } from '../../../input/files/read-file.ts';
 import { digestOf, hmacOf, type ScramHash } from '../../kit/access/secrets.ts';
 import { jaasOptions } from '../images/jaas.ts';
 import type { ToolClient } from './client.ts';
@@ -20,8 +20,8 @@ export interface ToolLogin {
 
 /** Undefined if the file asks for no login. Throws if it asks for TLS or another mechanism. */
 export function readLogin(path: string): ToolLogin | undefined {
-  const lines = readFileSync(path, 'utf8')
-    .replace(/\\\r?\n\s*/g, '')
+  const lines = readTextFile('--command-config', path)
+    .replace(/\\\n\s*/g, '')
     .matchAll(/^\s*([\w.]+)\s*[=:\s]\s*(.*?)\s*$/gm);
   const properties = new Map(Array.from(lines, ([, name = '', value = '']) => [name, value]));
   const protocol = properties.get('security.protocol')?.toUpperCase() ?? 'PLAINTEXT';

@@ -39,13 +39,11 @@ export function* readFilteredBody(
   body: Buffer,
   isWanted: (name: string) => boolean,
 ): Steps<FilteredBody | CannotTell | undefined> {
-  const bytes = fromUtf16(body) ?? body;
-  if (bytes instanceof TooComplex) return overLimit(bytes);
   // Trimming also removes a byte order mark.
-  const start = bytes.toString('utf8', 0, SAMPLE_BYTES).trimStart();
-  const isWhole = bytes.length <= SAMPLE_BYTES;
+  const start = body.toString('utf8', 0, SAMPLE_BYTES).trimStart();
+  const isWhole = body.length <= SAMPLE_BYTES;
   if (!MEANT_AS_OBJECT.test(start) && (start !== '' || isWhole)) return whyOpaque(body);
-  const kept = bytes.length > PARSED_WHOLE_BYTES_MAX ? yield* pruneJson(bytes, isWanted) : bytes;
+  const kept = body.length > PARSED_WHOLE_BYTES_MAX ? yield* pruneJson(body, isWanted) : body;
   if (kept === undefined) return INVALID;
   const tooLong = exceededLength(kept.length);
   if (tooLong !== undefined) return overLimit(tooLong);
@@ -53,23 +51,11 @@ export function* readFilteredBody(
   const json = readBodyJson(text);
   if (json instanceof TooComplex) return overLimit(json);
   if (json === undefined) return INVALID;
-  return text.startsWith('{') ? { json: json as object, text, hasOtherCharset: !isUtf8(bytes) } : undefined;
+  return text.startsWith('{') ? { json: json as object, text, hasOtherCharset: !isUtf8(body) } : undefined;
 }
 
 function overLimit({ reason }: TooComplex): CannotTell {
   return { cannotTell: `the body's JSON ${reason}` };
-}
-
-/** JSON begins with ASCII, so a zero beside its first character shows UTF-16 without a byte order mark (RFC 4627, section 3). */
-function fromUtf16(body: Buffer): Buffer | TooComplex | undefined {
-  if (body.length < 4 || body.length % 2 !== 0) return undefined;
-  const isFirstUnit = (unit: number): boolean => unit === 0xfeff || (unit > 0 && unit < 0x80);
-  const isBigEndian = isFirstUnit(body.readUInt16BE());
-  if (!isBigEndian && !isFirstUnit(body.readUInt16LE())) return undefined;
-  return (
-    exceededLength(body.length) ??
-    Buffer.from((isBigEndian ? Buffer.from(body).swap16() : body).toString('utf16le'))
-  );
 }
 
 /** Undefined for plain text, in which no consumer would find an object. */

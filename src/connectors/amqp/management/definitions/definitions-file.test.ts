@@ -5,7 +5,7 @@ import { readDefinitions } from './definitions-file.ts';
 const read = (text: string) => readDefinitions(Buffer.from(text));
 
 describe('a RabbitMQ definitions file', () => {
-  it('is imported from UTF-16 with quoted numbers and enumerations in any case', async () => {
+  it('is imported with a byte order mark, quoted numbers and enumerations in any case', async () => {
     const amqp = { managementEnable: true, managementPort: 0 };
     const server = await startServer({ connectors: ['amqp'], config: { connectors: { amqp } } });
     onTestFinished(() => server.stop(0));
@@ -18,13 +18,15 @@ describe('a RabbitMQ definitions file', () => {
         { source: 'e', vhost: '/', destination: 'größe', destination_type: 'Queue', routing_key: 1 },
       ],
     };
-    const body = Buffer.from(`\ufeff${JSON.stringify(file)}\r\n`, 'utf16le');
+    const body = `\ufeff${JSON.stringify(file)}\r\n`;
     expect((await fetch(url, { method: 'POST', body })).status).toBe(204);
     expect(await (await fetch(url)).json()).toMatchObject({
       queues: [{ name: 'größe', durable: true, arguments: { 'x-message-ttl': 60 } }],
       exchanges: [{ type: 'topic' }],
       bindings: [{ destination_type: 'queue', routing_key: '1' }],
     });
+    const utf16 = await fetch(url, { method: 'POST', body: Buffer.from(body, 'utf16le') });
+    expect([utf16.status, await utf16.text()]).toEqual([400, expect.stringContaining('Save it as UTF-8')]);
     const empty = await fetch(url, { method: 'POST', body: '' });
     expect([empty.status, await empty.text()]).toEqual([400, expect.stringContaining('the file is empty')]);
   });

@@ -18,10 +18,6 @@ function verdictOn(
 
 it.each<[string, (json: string) => string | Buffer]>([
   ['a byte order mark', (json) => `\ufeff${json}`],
-  ['UTF-16LE', utf16],
-  ['UTF-16BE', (json) => utf16(json).swap16()],
-  ['marked UTF-16LE', (json) => utf16(`\ufeff${json}`)],
-  ['marked UTF-16BE', (json) => utf16(`\ufeff${json}`).swap16()],
   ['Latin-1', (json) => Buffer.from(json, 'latin1')],
   ['much white space', (json) => ' '.repeat(5000) + json],
   ['a long number', (json) => json.replace('500', '12345678901234567890123')],
@@ -50,8 +46,16 @@ it.each([
   expect(verdictOn(body)).toContain(reason);
 });
 
+it.each([ORDER, `\ufeff${ORDER}`, ` ${ORDER}`, '{"total":5}', `{"total":5,${LARGE}}`].map(utf16))(
+  'cannot tell for JSON in UTF-16: %#',
+  (body) => {
+    for (const ordered of [body, Buffer.from(body).swap16()])
+      expect(verdictOn(ordered)).toMatch(/binary|invalid/);
+  },
+);
+
 it('cannot tell if a mismatch may be due to the encoding', () => {
-  expect(verdictOn(Buffer.from(ORDER, 'latin1'), { city: ['Köln'] })).toContain('neither UTF-8');
+  expect(verdictOn(Buffer.from(ORDER, 'latin1'), { city: ['Köln'] })).toContain('not UTF-8');
   expect(verdictOn('text', undefined, true)).toContain('content encoding');
 });
 

@@ -37,7 +37,7 @@ export const compileBodyPattern: PatternCompiler = (text) => {
         return { cannotTell: 'a number has too many digits to be compared with the bound beside it' };
       if (rounded === 'some' && matches(pattern, fields)) return undefined;
       return read.hasOtherCharset && !isAscii
-        ? { cannotTell: 'the body is neither UTF-8 nor UTF-16' }
+        ? { cannotTell: 'the body is not UTF-8' }
         : explain(pattern, fields);
     } catch (error) {
       if (!(error instanceof StepLimitError)) throw error;
