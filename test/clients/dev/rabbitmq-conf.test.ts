@@ -97,6 +97,13 @@ describe('rabbitmq.conf', () => {
     },
   );
 
+  it('is read with a byte order mark, CRLF and no-break spaces', async () => {
+    const { config } = await read(
+      conf('\ufeffdefault_user\u00a0= shop\r\n\u00a0default_pass =\u00a0grün\r\n'),
+    );
+    expect(config.connectors.amqp).toMatchObject({ initialUser: 'shop', initialPassword: 'grün' });
+  });
+
   it('starts without the protocol that it keeps closed, unless its switch is set', async () => {
     const variables = conf('[{rabbit, [{tcp_listeners, []}, {ssl_listeners, [5671]}]}].', 'advanced.config');
     const names = async (more: Variables): Promise<string[]> =>

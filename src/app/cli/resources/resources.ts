@@ -20,6 +20,8 @@ import { fieldsOf, responses } from '../client/response-fields.ts';
 import { countOf } from '../terminal/table.ts';
 import { keepingNumbers, keepNumberText } from '../../../base/exact-json.ts';
 import { tryParseJson } from '../../../base/json.ts';
+import { parseJson, withoutJsonComments } from '../../../input/files/json.ts';
+import { ContentError } from '../../../input/files/problem.ts';
 import { FileError, readTextFile } from '../../../input/files/read-file.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { repeated } from '../broker/import-options.ts';
@@ -303,10 +305,12 @@ function withValue(
 function readDefinition(file: string): Table {
   try {
     const text = readTextFile('--file', file);
-    const definition = keepingNumbers(tryParseJson(text), text);
+    const definition = keepingNumbers(parseJson(text), withoutJsonComments(text));
     if (isTable(definition)) return definition;
     throw new CommandFailure(EXIT.usage, [`--file: ${file} must hold one JSON object.`]);
   } catch (error) {
+    if (error instanceof ContentError)
+      throw new CommandFailure(EXIT.usage, [`--file: ${error.inFile(file)}`]);
     throw error instanceof FileError ? new CommandFailure(EXIT.usage, [error.message]) : error;
   }
 }

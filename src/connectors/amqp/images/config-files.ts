@@ -33,7 +33,8 @@ const ERLANG_GUARDS: readonly (readonly [pattern: RegExp, name: string, value: s
 ];
 /** Quoted text, which may contain a percent sign, or a comment. */
 const ERLANG_TEXT_OR_COMMENT = /("(?:[^"\\]|\\.)*")|%.*/g;
-const CONF_LINE = /^[ \t]*([\w.-]+)[ \t]*=[ \t]*(?:'(.*)'|"(.*)"|([^\s#]+))/gm;
+/** Its white space includes the no-break spaces of lines that were copied from a web page. */
+const CONF_LINE = /^[^\S\n]*([\w.-]+)[^\S\n]*=[^\S\n]*(?:'(.*)'|"(.*)"|([^\s#]+))/gm;
 
 /** The settings in the files that RabbitMQ's variables point to. A later entry overrides an earlier one. */
 export function readConfigFiles(

@@ -62,6 +62,18 @@ describe('integers of 64 bits in AMQP arguments stay exact', () => {
     await expectExact('cli');
   });
 
+  it('in a file of the command line that has comments and a trailing comma', async () => {
+    const create = (kind: string, text: string) =>
+      runCli(server(), ['resources', 'create', kind, '--file', fileWith(text)]);
+    for (const [kind, body] of resources('edited'))
+      expect(await create(kind, `// Since 2024\r\n${body.slice(0, -1)},}`)).toMatchObject({
+        code: 0,
+        error: '',
+      });
+    await expectExact('edited');
+    expect((await create('amqp-queue', '{\n"name" "a"}')).error).toContain('file.json:2: not valid JSON');
+  });
+
   it('in uploaded definitions', async () => {
     expect(await manage('definitions', definitions('upload'))).toBe('');
     await expectExact('upload');
