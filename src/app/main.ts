@@ -4,7 +4,13 @@ import { StandardOutput } from './cli/terminal/standard-output.ts';
 import { cacheCompiledCode } from './process/compile-cache.ts';
 import './process/node-modules.ts';
 import './process/v8-settings.ts';
+import { nodeVersionProblem } from './version.ts';
 
+const tooOld = nodeVersionProblem(process.versions.node);
+if (tooOld !== undefined) {
+  process.stderr.write(`polymq: ${tooOld}.\n`);
+  process.exit(1);
+}
 cacheCompiledCode(process.argv.slice(2));
 // Imported dynamically, so that the V8 flags are set before it loads.
 const { runProgram } = await import('./cli/program.ts');

@@ -7,7 +7,7 @@ import type { Instance, InstanceParts, RunningBroker } from './instance.ts';
 import { explainListenFailure } from './serving/listen-failure.ts';
 import { configFrom, type ConfigOverrides } from './read-config.ts';
 import { SingleNodeRoot } from './single-node-root.ts';
-import { nodeVersionProblem } from './version.ts';
+import { requireNodeVersion } from './version.ts';
 
 export type { Instance, RunningBroker } from './instance.ts';
 
@@ -28,6 +28,7 @@ export interface StartOptions {
 
 /** Starts a broker in this process, without reading flags, environment or files. Rejects when any part cannot start. */
 export async function startPolymq(options: StartOptions = {}): Promise<RunningBroker> {
+  requireNodeVersion();
   const { config, clock = new SystemClock(), clusterClock, ids, log, journal, limits, ...others } = options;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
@@ -46,8 +47,6 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
 
 /** Chooses the composition root by the store engine. The cluster's code is loaded only for a store in NATS. */
 export function createInstance(parts: InstanceParts): Instance {
-  const tooOld = nodeVersionProblem(process.versions.node);
-  if (tooOld !== undefined) throw new Error(tooOld);
   const isCluster = parts.config.store.engine === 'nats' && parts.journal === undefined;
   let root: Instance | undefined = isCluster ? undefined : new SingleNodeRoot(parts);
   const loaded =

@@ -20,3 +20,9 @@ export function nodeVersionProblem(version: string): string | undefined {
   if (major > majorMin || (major === majorMin && minor >= minorMin)) return undefined;
   return `Polymq needs Node.js ${oldest} or later, and this is ${version}. Install a newer Node.js`;
 }
+
+/** For a broker that starts inside another program. */
+export function requireNodeVersion(): void {
+  const tooOld = nodeVersionProblem(process.versions.node);
+  if (tooOld !== undefined) throw new Error(tooOld);
+}

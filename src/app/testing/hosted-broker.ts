@@ -16,6 +16,7 @@ import { chooseProtocols } from '../protocol-choice.ts';
 import { configOfSources } from '../read-config.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import { SingleNodeRoot } from '../single-node-root.ts';
+import { requireNodeVersion } from '../version.ts';
 import { explainListenFailure } from '../serving/listen-failure.ts';
 import { NO_HOST } from '../../core/access/resource.ts';
 
@@ -47,6 +48,7 @@ export async function startHostedBroker(options: unknown, warn?: (warning: strin
   };
   const given = readOptions(options);
   const config = configOf(given);
+  requireNodeVersion();
   const root = new SingleNodeRoot({ config, clock: new SystemClock(), ids: new SystemIds(), log });
   await (given.standardPorts === true ? startOnStandardPorts(root) : root.start()).catch((error: unknown) => {
     throw explainListenFailure(error, config);
