@@ -1,4 +1,3 @@
-import type * as Ffi from 'node:ffi';
 import { performance } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -117,7 +116,9 @@ async function compactHeap(): Promise<void> {
 function loadTrim(): () => void {
   if (process.platform !== 'linux') return () => undefined;
   try {
-    const { functions } = loadFfi().dlopen('libc.so.6', {
+    // Loading it warns that it is experimental, on which an operator cannot act. Node's own switch would hide every such warning.
+    const ffi = withoutWarnings(() => process.getBuiltinModule('node:ffi'));
+    const { functions } = ffi.dlopen('libc.so.6', {
       malloc_trim: { arguments: ['uint64'], return: 'int32' },
     });
     return () => void functions.malloc_trim(0n);
@@ -127,16 +128,13 @@ function loadTrim(): () => void {
   }
 }
 
-/**
- * Loads `node:ffi` without its warning that it is experimental, on which an operator cannot act. Node's own switch would hide every
- * experimental warning. Loading is synchronous, so no other code runs while `emitWarning` is replaced.
- */
-function loadFfi(): typeof Ffi {
+/** `load` must be synchronous, so that no other code runs while `emitWarning` is replaced. */
+function withoutWarnings<T>(load: () => T): T {
   // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
   const { emitWarning } = process;
   process.emitWarning = () => undefined;
   try {
-    return process.getBuiltinModule('node:ffi');
+    return load();
   } finally {
     process.emitWarning = emitWarning;
   }
