@@ -18,6 +18,7 @@ const GROUPS = {
     checks: 'test/clients/test-kit/resources/write-table.ts',
     kafka: 'scripts/generate-kafka.ts',
     aws: 'scripts/generate-aws-models.ts',
+    crc: 'scripts/write-crc-module.ts',
     pubsub: 'scripts/generate-pubsub-protos.ts',
     native: 'scripts/write-native-descriptors.ts',
     screenshots: 'scripts/screenshots.ts',

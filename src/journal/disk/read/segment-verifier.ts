@@ -1,4 +1,4 @@
-import { crc32 } from 'node:zlib';
+import { crc32 } from '../../../base/crc/crc32.ts';
 import { ENTRY_HEADER_BYTES } from '../../../core/ports/journal.ts';
 import type { Position } from '../../../core/ports/journal.ts';
 import {
