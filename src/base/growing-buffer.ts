@@ -26,7 +26,7 @@ export class GrowingBuffer {
   append(bytes: Buffer, from: number, to: number): void {
     const needed = this.#length + to - from;
     if (needed > this.#bytes.length) {
-      const grown = Buffer.allocUnsafe(Math.max(needed, this.#nextCapacity()));
+      const grown = Buffer.allocUnsafeSlow(Math.max(needed, this.#nextCapacity()));
       if (this.#length > 0) this.#bytes.copy(grown, 0, 0, this.#length);
       this.#bytes = grown;
     }

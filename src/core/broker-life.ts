@@ -196,7 +196,7 @@ export class BrokerLife {
   /** See `JournalListener.recoveryBytes`. A checkpoint is about as large as the state in memory, without bodies. */
   #recoveryBytes(): number {
     const { table } = this.core.queues;
-    return this.queues.admission.memoryBytes - table.memoryBytes + table.used * SETTLEMENT_BYTES;
+    return this.queues.admission.memoryBytes - table.memory.bytes + table.used * SETTLEMENT_BYTES;
   }
 
   #afterCommit(): void {

@@ -1,3 +1,4 @@
+import { unpinned } from '../base/memory/owned-bytes.ts';
 import { ByteReader, type ByteWriter } from '../base/bytes.ts';
 import type { ChannelName } from './channel-name.ts';
 import type { PackedEvents } from './log-types.ts';
@@ -223,7 +224,8 @@ const NO_PARTS: Parts = {
 
 /** A message over its stored bytes; parts are decoded on first use. Small, because one is made for each delivery. */
 export class MessageView implements StoredMessage {
-  readonly payload: Uint8Array;
+  /** Only `unpin` replaces it. */
+  payload: Uint8Array;
   readonly #translators: Translators;
   /** The offset of the body; 0 = the payload has not been parsed yet. */
   #bodyAt = 0;
@@ -234,6 +236,14 @@ export class MessageView implements StoredMessage {
   constructor(payload: Uint8Array, translators: Translators) {
     this.payload = payload;
     this.#translators = translators;
+  }
+
+  /** Lets go of a much larger buffer that the payload is a part of. Views that were taken before still keep that buffer alive. */
+  unpin(): void {
+    this.payload = unpinned(this.payload);
+    this.#bodyAt = 0;
+    this.#parts = NO_PARTS;
+    this.#neutral = undefined;
   }
 
   /** Finds the body; gives the flags. Throws RangeError when the bytes end before it. */

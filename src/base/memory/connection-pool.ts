@@ -1,3 +1,4 @@
+import { ownedCopy, unpinned } from './owned-bytes.ts';
 import type { Clock, Timer } from '../clock.ts';
 import { findHolder, Holder, type Pool } from './holder.ts';
 
@@ -74,10 +75,12 @@ export class ConnectionPool implements Pool {
     return holder?.isOpen === true ? holder : this.#own;
   }
 
-  /** A view keeps a whole block of the store's cache alive, but is charged only its length. So it is copied once clients hold on to memory. */
+  /** A view keeps a whole block of the store's cache or of Node's pool alive, but is charged only its length. So it is copied once clients hold on to memory. */
   detach(bytes: Uint8Array): Uint8Array {
     if (this.heldBytes < this.limitBytes * POOL_LIMITS.copyPart) return bytes;
-    return bytes.buffer.byteLength > bytes.length + POOL_LIMITS.smallBytes ? Buffer.from(bytes) : bytes;
+    return bytes.buffer.byteLength > bytes.length + POOL_LIMITS.smallBytes
+      ? ownedCopy(bytes)
+      : unpinned(bytes);
   }
 
   changed(holder: Holder, byBytes: number): void {

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { FrameKind } from './frames.ts';
 import type { PeerWindow } from './peer-window.ts';
@@ -35,7 +36,7 @@ export class StreamSendQueue {
    */
   data(chunk: Uint8Array): Promise<void> {
     if (this.#waiting === 0 && this.#parts.window.hasRoom) return this.#track(this.#sendData(chunk));
-    const copy = Buffer.from(chunk);
+    const copy = ownedCopy(chunk);
     this.#enqueue(() => this.#sendData(copy));
     return Promise.resolve();
   }

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { LinkedMap } from '../../base/linked-map.ts';
 import { LIVE_LIMITS } from './limits.ts';
@@ -45,7 +46,7 @@ export class QueryCache {
     const bytes = bytesOf(name, reply);
     if (bytes > LIVE_LIMITS.cachedBytesMax) return;
     // The body may be a view into a much larger buffer, so the cache stores a copy.
-    const own = { ...reply, body: Uint8Array.from(reply.body), isCached: true };
+    const own = { ...reply, body: ownedCopy(reply.body), isCached: true };
     this.#add(name, { reply: own, until: this.#clock.now() + ttlMs, bytes });
     for (const [oldest, entry] of this.#entries) {
       if (this.#bytes <= LIVE_LIMITS.cachedBytesMax && this.#entries.size <= LIVE_LIMITS.cachedRepliesMax)

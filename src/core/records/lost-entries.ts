@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import type { BrokerError } from '../errors.ts';
 import type { Position } from '../ports/journal.ts';
 
@@ -41,7 +42,7 @@ export class LostEntries {
 
   /** Called newest first. Copies the entry, because the journal may still use the original buffer. */
   add(lasting: Lasting): void {
-    this.#lately.push({ ...lasting, entry: Buffer.from(lasting.entry) });
+    this.#lately.push({ ...lasting, entry: ownedCopy(lasting.entry) });
     this.bytes += lasting.entry.length;
   }
 

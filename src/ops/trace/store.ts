@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { NO_TAGS } from '../../core/message.ts';
 import type { MessageContent, MessageEvent, ProtocolView } from '../../core/ports/observer.ts';
@@ -153,7 +154,7 @@ export class TraceStore {
   ownContentAt(sequence: number): OwnContent | undefined {
     if (this.at(sequence) === undefined) return undefined;
     const content = contentIn(this.#slot(sequence));
-    return content && { ...content, body: Buffer.from(content.body), aliased: undefined };
+    return content && { ...content, body: ownedCopy(content.body), aliased: undefined };
   }
 
   /** Call it when events may have been missed, so that no later event is taken for one of an earlier message. */
@@ -282,7 +283,7 @@ function keepAliased(slot: Slot, { stored }: MessageContent, views: readonly Pro
     const shown = view.contentOf(stored);
     const properties = propertiesOf(shown);
     aliased.set(view, {
-      body: Buffer.from(shown.body),
+      body: ownedCopy(shown.body),
       attributes: new Map(shown.attributes),
       properties,
       details: shown.details,

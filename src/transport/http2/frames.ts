@@ -82,7 +82,7 @@ export class FrameParser {
       this.#whole(chunk.subarray(next, next + length));
       return next + length;
     }
-    this.#payload = Buffer.allocUnsafe(length);
+    this.#payload = Buffer.allocUnsafeSlow(length);
     this.#payloadBytes = 0;
     return next;
   }

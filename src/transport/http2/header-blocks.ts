@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import { uint31, withoutPadding } from './frames.ts';
 import type { Http2Limits } from './limits.ts';
 import { ConnectionError, ErrorCode, Flag } from './protocol.ts';
@@ -67,6 +68,6 @@ export class HeaderBlocks {
     if (this.#bytes > this.#limits.headerBlockBytesMax) {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, 'header block too large');
     }
-    this.#parts.push(Buffer.from(bytes));
+    this.#parts.push(ownedCopy(bytes));
   }
 }

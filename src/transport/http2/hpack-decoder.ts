@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../base/memory/owned-bytes.ts';
 import { FIELD_OVERHEAD_BYTES, HeaderTable } from './hpack-table.ts';
 import { decodeHuffman } from './huffman.ts';
 import { ConnectionError, ErrorCode } from './protocol.ts';
@@ -28,6 +29,7 @@ export class HpackDecoder {
   #at = 0;
   #fields: string[] = [];
   #listBytes = 0;
+  readonly #copier = new CacheCopier();
   #lastBlock: Buffer | undefined;
   #lastList: HeaderList = { fields: [], isTooLarge: false };
 
@@ -49,7 +51,7 @@ export class HpackDecoder {
     while (this.#at < block.length) this.#field();
     this.#lastList = { fields: this.#fields, isTooLarge: this.#listBytes > this.#listBytesMax };
     const isRepeatable = this.#table.changes === changes && block.length <= REMEMBERED_BLOCK_BYTES_MAX;
-    this.#lastBlock = isRepeatable ? Buffer.from(block) : undefined;
+    this.#lastBlock = isRepeatable ? this.#copier.copy(block) : undefined;
     this.#block = new Uint8Array(0);
     return this.#lastList;
   }

@@ -1,3 +1,4 @@
+import { ownedCopy, unpinned } from '../../base/memory/owned-bytes.ts';
 import type { Slice } from '../../base/slices.ts';
 import { encodeRstStream, encodeWindowUpdate, writeFrameHead } from './frames.ts';
 import { withTableSizeUpdate } from './hpack-encoder.ts';
@@ -116,15 +117,16 @@ export class Http2Stream {
       accepted?.();
       return true;
     }
-    if (head.length > 0) this.#waiting.push({ bytes: Buffer.from(head), at: 0, accepted: undefined });
+    if (head.length > 0) this.#waiting.push({ bytes: ownedCopy(head), at: 0, accepted: undefined });
     const waiting: Waiting = { bytes: body, at: 0, accepted };
     this.#waiting.push(waiting);
     this.#waitingBytes += length;
     port.pendingBytes += length;
     port.blocked.add(this);
     while (this.pump());
-    if (isLent && waiting.at < body.length) {
-      waiting.bytes = Buffer.from(body.subarray(waiting.at));
+    if (waiting.at < body.length) {
+      const rest = body.subarray(waiting.at);
+      waiting.bytes = isLent ? ownedCopy(rest) : unpinned(rest);
       waiting.at = 0;
     }
     const isFull = this.#waitingBytes > port.limits.streamPendingBytesMax;

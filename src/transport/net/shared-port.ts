@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { ownedCopy } from '../../base/memory/owned-bytes.ts';
 import type { Clock } from '../../base/clock.ts';
 import { peerTimeout } from '../../base/peer-timeout.ts';
 import { inputOf } from './connection-input.ts';
@@ -51,7 +52,7 @@ export class SharedPort {
       socket.off('data', onData).off('close', forget);
     };
     const onData = (chunk: Buffer): void => {
-      seen = Buffer.concat([seen, chunk]);
+      seen = ownedCopy(Buffer.concat([seen, chunk]));
       const admit = this.#takerOf(seen);
       if (admit === undefined) return;
       forget();

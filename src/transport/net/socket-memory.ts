@@ -1,5 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { unpinned } from '../../base/memory/owned-bytes.ts';
 import type { MemoryAccount } from '../../base/memory/account.ts';
 import { findHolder, Holder, linkHolder } from '../../base/memory/holder.ts';
 import { peerAddress } from './client-connection.ts';
@@ -52,7 +53,10 @@ export function writeOutput(
 ): boolean {
   const holder = findHolder(stream);
   const then = trackWrite(holder, done && ((error) => scopeOf(stream).run(() => done(error))));
-  const hasRoom = encoding === undefined ? stream.write(chunk, then) : stream.write(chunk, encoding, then);
+  // A chunk that waits for a slow client is charged only its length, so it must not keep a larger buffer alive.
+  const mustWait = stream.writableCorked === 0 ? stream.writableLength > 0 : stream.writableNeedDrain;
+  const kept = mustWait && typeof chunk !== 'string' ? unpinned(chunk) : chunk;
+  const hasRoom = encoding === undefined ? stream.write(kept, then) : stream.write(kept, encoding, then);
   holder?.measureOutput();
   return hasRoom;
 }

@@ -222,7 +222,8 @@ function checkTable(store: QueueStore, bySlot: ReadonlyMap<number, Seen>, proble
   }
   if (live.total !== liveBytes) problems.push(`live bytes are ${live.total}, counted ${liveBytes}`);
   for (const slot of table.extras.keys()) if (!bySlot.has(slot)) problems.push(`extras of free slot ${slot}`);
-  for (const slot of table.memory.keys()) if (!bySlot.has(slot)) problems.push(`memory of free slot ${slot}`);
+  for (const slot of table.memory.slots())
+    if (!bySlot.has(slot)) problems.push(`memory of free slot ${slot}`);
   deadlines.forEach((slot) => {
     if (!bySlot.has(slot)) problems.push(`a deadline of free slot ${slot}`);
   });

@@ -20,7 +20,7 @@ import { AMQP_LIMITS } from '../config.ts';
 import type { ConnectionContext } from '../connection/context.ts';
 import { replyErrorOf } from '../errors.ts';
 import { TranslatedConnection, type ClientLine, type Login } from '../translated/connection.ts';
-import { stringField } from '../wire/field-table.ts';
+import { stringField, ownedTable } from '../wire/field-table.ts';
 import { greetingOf, VHOST_PREFIX } from './descriptor.ts';
 import { amqpErrorOf, endLink, forcedClose } from './errors.ts';
 import { attachConsumer } from './links/consumer-link.ts';
@@ -111,7 +111,9 @@ class RabbitMqDialect implements Dialect {
         `A virtual host's name has 1 to ${NAME_CHARACTERS_MAX} bytes`,
       );
     const name = containerId.slice(0, NAME_CHARACTERS_MAX);
-    const clientProperties = new Map([['connection_name', stringField(name)], ...tableOf(properties)]);
+    const clientProperties = ownedTable(
+      new Map([['connection_name', stringField(name)], ...tableOf(properties)]),
+    );
     try {
       const login = { ...this.#login, vhost, clientProperties };
       this.#connection = new TranslatedConnection(this.#context, this.#line(name), login);

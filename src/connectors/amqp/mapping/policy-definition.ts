@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { closestName } from '../../../input/files/suggest.ts';
 import type { FieldTable, FieldValue } from '../wire/field-table.ts';
 import { ageMs, DURATION_MS_MAX, integerOf, OVERFLOW_VALUES } from './queue-arguments.ts';
@@ -215,7 +216,7 @@ function fieldOf(value: PolicyValue): FieldValue {
     case 'number':
       return { tag: 'l', value: BigInt(value) };
     case 'string':
-      return { tag: 'S', value: Buffer.from(value) };
+      return { tag: 'S', value: ownedCopy(Buffer.from(value)) };
     default:
       return { tag: 'A', value: value.map(fieldOf) };
   }

@@ -1,3 +1,4 @@
+import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import type { IdSource } from '../../../base/ids.ts';
 import { HELD_MESSAGE_BYTES } from '../../../base/memory/holder.ts';
 import { keptBySender, type OutgoingMessage, type MessagePolicy } from '../../../core/message.ts';
@@ -134,7 +135,12 @@ export class Publisher {
     if (refusal !== undefined)
       return refuseForQuota(this.#host, channel, { publish, read, body, observed: undefined }, refusal);
     const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
-    const given = { publish, read, body, observed };
+    const given = {
+      publish,
+      read,
+      body: channel.transaction === undefined ? body : unpinned(body),
+      observed,
+    };
     const content = queues === routed ? given : this.#forDelayQueue(given, delayMs);
     const requesters =
       queues.length === 0 || read.extraKeys.length > 0 ? this.#requesters(content) : NO_REQUESTERS;

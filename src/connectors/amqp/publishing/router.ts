@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import type { Origin } from '../../../core/message.ts';
 import type { AccessPolicy } from '../access/access-policy.ts';
 import type { Identity } from '../model/clients.ts';
@@ -41,6 +42,7 @@ function originOf({ route }: PublishMethod, { bytes, bccKeys, sections }: Publis
 export class PublishRouter {
   readonly #host: PublishRouterHost;
   readonly #vhost: Vhost;
+  readonly #copier = new CacheCopier();
   /** The exchange of the publish that was routed last; undefined for the default exchange. */
   lastExchange: Exchange | undefined;
   #grant: PublishGrant | undefined;
@@ -73,7 +75,8 @@ export class PublishRouter {
   origin(publish: PublishMethod, read: PublishProperties): Origin {
     if (read !== this.#lastRead) return originOf(publish, read);
     if (this.#lastOrigin === undefined || this.#lastOriginOf !== publish) {
-      this.#lastOrigin = originOf(publish, read);
+      const { protocol, bytes } = originOf(publish, read);
+      this.#lastOrigin = { protocol, bytes: this.#copier.copy(bytes) };
       this.#lastOriginOf = publish;
     }
     return this.#lastOrigin;

@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import { bufferOf } from '../../../base/bytes.ts';
 import type { Table } from '../../../input/schemas/read.ts';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.ts';
@@ -46,6 +47,7 @@ export class LocalSession implements ShovelSession {
   readonly #channel: TranslatedChannel;
   #end: (reason: string) => void = () => undefined;
   #subscription: Subscription | undefined;
+  readonly #copier = new CacheCopier();
   /** The broker caches its routing by the target's identity. */
   #target: PublishMethod | undefined;
 
@@ -172,7 +174,7 @@ export class LocalSession implements ShovelSession {
         return;
       }
       if (this.#target?.args.exchange !== exchange || this.#target.args.routingKey !== routingKey)
-        this.#target = { ...publishTarget(exchange, routingKey), isKept: true };
+        this.#target = { ...publishTarget(exchange, routingKey, this.#copier), isKept: true };
       const route = keptRoute(this.#connection.session.vhost, message);
       const target = route === undefined ? this.#target : { ...this.#target, route };
       this.#connection.ledger.receive(true, unansweredRefusalOf, (recorded) =>

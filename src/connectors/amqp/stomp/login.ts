@@ -4,7 +4,7 @@ import { logRefusal } from '../../../base/refusal-log.ts';
 import { isLoopbackHost } from '../../../transport/net/loopback.ts';
 import type { Credentials } from '../access/access-policy.ts';
 import type { Login } from '../translated/connection.ts';
-import { stringField } from '../wire/field-table.ts';
+import { stringField, type FieldTable } from '../wire/field-table.ts';
 import { STOMP_LIMITS } from './config.ts';
 import { invalidHeader, StompError } from './errors.ts';
 import { shortText } from './header-values.ts';
@@ -12,6 +12,8 @@ import type { StompContext } from './sessions.ts';
 import { VERSIONS, type Headers, type Version } from './wire/frame.ts';
 import type { Origin } from '../../../core/access/resource.ts';
 import { AMQP_POINTS } from '../strict-points.ts';
+
+const CLIENT_PROPERTIES: FieldTable = new Map([['product', stringField('STOMP client')]]);
 
 /** The intervals in whole seconds at which each side sends heartbeats. 0 means none. */
 export interface Heartbeats {
@@ -65,7 +67,7 @@ export async function logIn(
     secret: credentials.mechanism === 'EXTERNAL' ? undefined : credentials.password,
     mechanism: credentials.mechanism,
     vhost: vhostOf(context, shortText('host', headers.get('host')) ?? ''),
-    clientProperties: new Map([['product', stringField('STOMP client')]]),
+    clientProperties: CLIENT_PROPERTIES,
   };
 }
 

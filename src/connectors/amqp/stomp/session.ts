@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import type { SettleHow } from '../channel/host.ts';
 import { type ChannelDelivery, type TranslatedChannel, publishTarget } from '../translated/channel.ts';
 import type { TranslatedConnection } from '../translated/connection.ts';
@@ -37,6 +38,7 @@ export interface SendRoute {
 /** Translates SEND frames. It returns the same objects while the headers stay the same, because the AMQP model caches by their identity. */
 class SendCache {
   readonly #topicExchange: string;
+  readonly #copier = new CacheCopier();
   #route: (SendRoute & { readonly text: string | undefined }) | undefined;
   #properties:
     | { readonly headers: Headers; readonly replyTo: string | undefined; readonly bytes: Buffer }
@@ -50,7 +52,11 @@ class SendCache {
     const text = frame.headers.get('destination');
     if (this.#route !== undefined && this.#route.text === text) return this.#route;
     const destination = destinationOf(frame, this.#topicExchange);
-    this.#route = { text, destination, target: publishTarget(destination.exchange, destination.key) };
+    this.#route = {
+      text,
+      destination,
+      target: publishTarget(destination.exchange, destination.key, this.#copier),
+    };
     return this.#route;
   }
 
@@ -59,7 +65,7 @@ class SendCache {
     const last = this.#properties;
     if (last !== undefined && last.replyTo === replyTo && isSameMessage(last.headers, headers))
       return last.bytes;
-    const bytes = encodeProperties(propertiesOf(headers, replyTo));
+    const bytes = this.#copier.copy(encodeProperties(propertiesOf(headers, replyTo)));
     this.#properties = { headers, replyTo, bytes };
     return bytes;
   }

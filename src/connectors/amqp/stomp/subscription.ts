@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import { decodeRoute } from '../mapping/message-origin.ts';
 import type { ChannelDelivery } from '../translated/channel.ts';
 import { decodeProperties } from '../wire/properties.ts';
@@ -74,6 +75,7 @@ export class Subscription {
   #unsettled = new Set<number>();
   readonly #start: string;
   readonly #ackStart: string | undefined;
+  readonly #copier = new CacheCopier();
   /** Consecutive messages often have the same route and properties, and then share these lines. */
   #last: { readonly route: Buffer; readonly properties: Buffer; readonly lines: string } | undefined;
 
@@ -137,7 +139,7 @@ export class Subscription {
     );
     const lines = destination + readableLines(properties, version);
     // Copies, because the originals are views that would keep a large buffer alive.
-    this.#last = { route: Buffer.from(route), properties: Buffer.from(properties), lines };
+    this.#last = { route: this.#copier.copy(route), properties: this.#copier.copy(properties), lines };
     return lines;
   }
 }

@@ -1,3 +1,4 @@
+import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.ts';
 import type { SettleHow } from '../channel/host.ts';
 import { AMQP_LIMITS } from '../config.ts';
@@ -67,8 +68,7 @@ export class Transactions {
   }
 
   holdSend(transaction: OpenTransaction, send: HeldSend): void {
-    // A copy, because a view would keep the whole read from the socket alive.
-    transaction.sends.push({ ...send, body: Buffer.from(send.body) });
+    transaction.sends.push({ ...send, body: unpinned(send.body) });
     this.#frames++;
     this.#count(transaction, send.properties.length + send.body.length + (send.receipt?.length ?? 0));
   }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { percentEncode } from '../../../base/percent.ts';
 import { type FieldTable, decodeTable, encodeTable } from '../wire/field-table.ts';
@@ -179,5 +180,5 @@ function tableText(table: FieldTable): string {
 }
 
 function tableOfText(text: string): FieldTable {
-  return decodeTable(Buffer.from(text, 'base64'));
+  return decodeTable(ownedCopy(Buffer.from(text, 'base64')));
 }

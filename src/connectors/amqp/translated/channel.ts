@@ -1,3 +1,4 @@
+import { type CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import type { AmqpChannel } from '../channel/amqp-channel.ts';
 import type { DeliveredContent } from '../topology/direct-replies.ts';
 import { catchUpFor, isInOrder, operationOf, runSettled } from '../channel/dispatch.ts';
@@ -49,11 +50,11 @@ interface Unconfirmed {
 const ROUTE_PART_BYTES_MAX = 255;
 
 /** Where a publish goes. Use the same object for repeated publishes, because routes are cached by it. Throws 406 for a long name or key. */
-export function publishTarget(exchange: string, routingKey: string): PublishMethod {
+export function publishTarget(exchange: string, routingKey: string, copier: CacheCopier): PublishMethod {
   if (Math.max(Buffer.byteLength(exchange), Buffer.byteLength(routingKey)) > ROUTE_PART_BYTES_MAX)
     throw new ReplyError(406, `an exchange name or a routing key has at most ${ROUTE_PART_BYTES_MAX} bytes`);
   const args = { ticket: 0, exchange, routingKey, mandatory: true, immediate: false };
-  return { args, route: encodeRoute(exchange, routingKey), isTranslated: true };
+  return { args, route: copier.copy(encodeRoute(exchange, routingKey)), isTranslated: true };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import { NumberMap } from '../../../base/number-map.ts';
 import type { BodyClaim } from '../../../base/body-budget.ts';
 import { GrowingBuffer } from '../../../base/growing-buffer.ts';
@@ -85,6 +86,7 @@ export class CommandReader implements FrameSink {
   #failed = false;
   /** Bytes of bodies whose rest is still to come. */
   #heldBytes = 0;
+  readonly #copier = new CacheCopier();
   #lastPublishBytes: Buffer = Buffer.alloc(0);
   #lastPublish: PublishMethod | undefined;
   #lastProperties: Buffer = Buffer.alloc(0);
@@ -262,7 +264,7 @@ export class CommandReader implements FrameSink {
       return this.#lastPublish;
     const method = decodeMethod(buffer, start, end);
     if (method.name !== 'basic.publish') throw new ReplyError(505, 'expected basic.publish');
-    const bytes = Buffer.from(buffer.subarray(start, end));
+    const bytes = this.#copier.copy(buffer.subarray(start, end));
     this.#lastPublishBytes = bytes;
     // The route lies between the class, method and ticket (6 bytes) and the final octet of flags.
     this.#lastPublish = { args: method.args, route: bytes.subarray(6, bytes.length - 1) };
@@ -272,7 +274,7 @@ export class CommandReader implements FrameSink {
   #propertyBytes(buffer: Buffer, start: number, end: number): Buffer {
     if (!sameBytes(this.#lastProperties, buffer, start, end)) {
       // A copy, so that a stored message does not hold a whole read's buffer through its properties.
-      this.#lastProperties = Buffer.from(buffer.subarray(start, end));
+      this.#lastProperties = this.#copier.copy(buffer.subarray(start, end));
     }
     return this.#lastProperties;
   }

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { WireReader, WireWriter } from './bytes.ts';
 import { ReplyError } from './reply.ts';
 
@@ -205,6 +206,11 @@ export function encodeTable(table: FieldTable): Buffer {
 /** The table in `bytes`, its length included. */
 export function decodeTable(bytes: Uint8Array): FieldTable {
   return readTable(new WireReader(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)));
+}
+
+/** A copy of a table that is kept for long. The strings of the original are views of larger buffers. */
+export function ownedTable(table: FieldTable): FieldTable {
+  return decodeTable(ownedCopy(encodeTable(table)));
 }
 
 /** A long string value of `text`. */

@@ -121,7 +121,7 @@ export class FrameParser {
       this.#inBody = true;
       this.#bodyLeft = size;
     } else {
-      this.#partial = Buffer.allocUnsafe(size + 1);
+      this.#partial = Buffer.allocUnsafeSlow(size + 1);
       this.#partialFilled = 0;
     }
   }

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { PROTOCOL_HEADER } from './frames.ts';
 
 /** Versions that are answered with 0-9-1: itself, and how older clients ask for 0-9 and 0-8. */
@@ -17,7 +18,7 @@ export class ProtocolHeader {
   take(chunk: Buffer): Buffer | 'refused' | undefined {
     const before = this.#bytes.length;
     const bytes = Buffer.concat([this.#bytes, chunk.subarray(0, PROTOCOL_HEADER.length - before)]);
-    this.#bytes = bytes;
+    this.#bytes = ownedCopy(bytes);
     const name = bytes.subarray(0, NAME_BYTES);
     // Refuse at the first wrong byte, without waiting for the rest of, for example, a TLS hello.
     if (!name.equals(NAME.subarray(0, name.length))) return 'refused';

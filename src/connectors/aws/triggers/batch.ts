@@ -1,3 +1,4 @@
+import { unpinDeliveries } from '../../../core/unpin-deliveries.ts';
 import type { Delivery } from '../../../core/queue-types.ts';
 import type { MessageBatch } from '../../kit/delivery/batch-source.ts';
 import { pause } from '../../kit/delivery/pause.ts';
@@ -99,6 +100,7 @@ export class Batch implements MessageBatch {
       consumer: this.#consumer,
       isIntermediary: true,
     });
+    unpinDeliveries(received);
     const fitting = [...this.#deliveries];
     // Until they are sorted out, all belong to the batch, so that `release` returns them after an error.
     this.#deliveries = [...fitting, ...received];

@@ -1,3 +1,4 @@
+import { unpinDeliveries } from '../../../core/unpin-deliveries.ts';
 import { expiryTime } from '../../../base/expiry.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
 import type { Drop } from '../../../core/drop-reasons.ts';
@@ -244,6 +245,7 @@ export class Deliveries {
     const waiting = this.#waiting[source.options.subscription === undefined ? 0 : 1];
     const { clock } = this.#parts.context;
     const now = clock.now();
+    unpinDeliveries(deliveries);
     for (const delivery of deliveries) waiting.push(source.hold(delivery, now));
     this.#pump();
     const { leaseMs } = source.options;

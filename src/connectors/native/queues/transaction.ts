@@ -1,3 +1,4 @@
+import { unpinDeliveries } from '../../../core/unpin-deliveries.ts';
 import { HELD_MESSAGE_BYTES, type Holder } from '../../../base/memory/holder.ts';
 import type { Delivery } from '../../../core/queue-types.ts';
 import type { OutputPosition } from '../../../base/memory/output-progress.ts';
@@ -18,6 +19,7 @@ export class Transaction {
   #bySequence: Map<number, Delivery> | undefined;
 
   constructor(id: string, deliveries: readonly Delivery[], memory: Holder) {
+    unpinDeliveries(deliveries);
     this.#memory = memory;
     memory.charge('unsettled', countBytes(deliveries));
     this.id = id;

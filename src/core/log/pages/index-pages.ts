@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
@@ -143,7 +144,7 @@ export class IndexPages {
       this.#core.log.warn('An index page is damaged, so its copy is used. Check the disk', fields);
       bytes = await readOrDamage(this.#core, page.copyPosition, page.length);
     }
-    return bytes instanceof DamagedBytes ? bytes : Buffer.from(bytes);
+    return bytes instanceof DamagedBytes ? bytes : ownedCopy(bytes);
   }
 
   /** Applies an indexPage record: the page takes the place of the pages and the tail's events with keys in `[from, to)`. It reads nothing. */

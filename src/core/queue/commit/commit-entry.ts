@@ -118,7 +118,7 @@ export class CommitEntry implements ImmediateSource {
   #keep(slot: number, content: Uint8Array): void {
     const { table, unwritten } = this.#core.queues;
     if (!this.#offsets.has(content)) {
-      table.keepInMemory(slot, Buffer.from(content));
+      table.memory.keep(slot, content);
       return;
     }
     unwritten.set(slot, content);

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { realTime } from '../../../base/clock.ts';
 import { Slice } from '../../../base/slices.ts';
 import type { CoreContext } from '../../core-context.ts';
@@ -141,7 +142,7 @@ export class GroupSorter {
     const position = core.queues.table.position(slot);
     try {
       // Copied, because the journal may reuse its memory.
-      this.#loaded = { position, bytes: Buffer.from(await bodies.read(slot)) };
+      this.#loaded = { position, bytes: ownedCopy(await bodies.read(slot)) };
       if (this.#slice.isSpent()) await this.#slice.next();
     } catch (error) {
       if (error instanceof DamagedBytes) this.#loaded = { position, bytes: undefined };

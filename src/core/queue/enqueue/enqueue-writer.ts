@@ -60,7 +60,7 @@ export class EnqueueWriter {
       length: table.length(original),
       bodyBytes: table.bodyBytes(original),
     });
-    table.shareMemory(slot, original);
+    table.memory.share(slot, original);
     return slot;
   }
 
@@ -70,12 +70,12 @@ export class EnqueueWriter {
     const scratch = this.#scratch;
     scratch.length = 0;
     encodeMessage(scratch, message, queue.groupedQueue.mintId, enqueued.sequence);
-    const bytes = Buffer.from(scratch.buffer.subarray(0, scratch.length));
+    const bytes = scratch.buffer.subarray(0, scratch.length);
     const slot = queues.allocate(queue, enqueued, -1, {
       length: bytes.length,
       bodyBytes: message.body.length,
     });
-    queues.table.keepInMemory(slot, bytes);
+    queues.table.memory.keep(slot, bytes);
     return slot;
   }
 }

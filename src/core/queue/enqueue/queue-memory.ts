@@ -16,7 +16,7 @@ export function queuesMemoryBytes({ table, directory, dedupIds, groupStates }: Q
   const { groupedQueues, byId } = directory;
   return (
     table.used * SLOT_BYTES +
-    table.memoryBytes +
+    table.memory.bytes +
     table.memory.size * KEPT_MESSAGE_BYTES +
     table.extras.size * EXTRAS_BYTES +
     groupedQueues * QUEUE_BYTES +

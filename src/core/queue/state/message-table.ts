@@ -1,6 +1,6 @@
-import { NumberMap } from '../../../base/number-map.ts';
 import type { Stored } from '../../records/records.ts';
 import { throwViolation, type OnViolation } from '../../ports/invariants.ts';
+import { MemoryContents } from './memory-contents.ts';
 
 /** Slots per chunk. A slot is chunk number * CHUNK_SLOTS + index. */
 export const CHUNK_SLOTS = 16384;
@@ -105,11 +105,7 @@ export class MessageTable {
   /** Like `chunks`, but with a gap for each chunk that may have watchers, so that the usual access needs no further test. */
   readonly #unwatched: (Chunk | undefined)[] = [];
   readonly extras = new Map<number, Extras>();
-  /** The bytes of non-durable messages, by slot. */
-  readonly memory = new NumberMap<Uint8Array>();
-  memoryBytes = 0;
-  /** For bytes that several slots share: how many do, besides the first. */
-  readonly #copies = new Map<Uint8Array, number>();
+  readonly memory = new MemoryContents();
   #freeHead = NO_SLOT;
   #fresh = 0;
   #used = 0;
@@ -204,7 +200,7 @@ export class MessageTable {
     this.#freeHead = slot;
     this.#used--;
     if (this.extras.size > 0) this.extras.delete(slot);
-    if (c.position[i] === -1) this.forgetMemory(slot);
+    if (c.position[i] === -1) this.memory.forget(slot);
     if (this.#isSparse) this.onSparse?.();
   }
 
@@ -226,27 +222,6 @@ export class MessageTable {
       c.next[slot & MASK] = this.#freeHead;
       this.#freeHead = slot;
     }
-  }
-
-  keepInMemory(slot: number, bytes: Uint8Array): void {
-    this.memory.set(slot, bytes);
-    this.memoryBytes += bytes.length;
-  }
-
-  shareMemory(slot: number, original: number): void {
-    const bytes = this.memory.get(original) as Uint8Array;
-    this.memory.set(slot, bytes);
-    this.#copies.set(bytes, (this.#copies.get(bytes) ?? 0) + 1);
-  }
-
-  forgetMemory(slot: number): void {
-    const bytes = this.memory.get(slot);
-    if (bytes === undefined) return;
-    this.memory.delete(slot);
-    const copies = this.#copies.size > 0 ? this.#copies.get(bytes) : undefined;
-    if (copies === undefined) this.memoryBytes -= bytes.length;
-    else if (copies === 1) this.#copies.delete(bytes);
-    else this.#copies.set(bytes, copies - 1);
   }
 
   sequence(slot: number): number {

@@ -215,7 +215,7 @@ export class QueueStore {
     const { table } = this;
     this.live.remove(table.position(slot), table.length(slot));
     this.live.add(position, length);
-    table.forgetMemory(slot);
+    table.memory.forget(slot);
     queue.groupedQueue.bytes += length - table.length(slot);
     queue.groupedQueue.bytesInMemory += (position === -1 ? length : 0) - this.#bytesInMemory(slot);
     queue.groupedQueue.bodyBytes += bodyBytes - table.bodyBytes(slot);

@@ -111,10 +111,10 @@ describe('message table', () => {
     table.release(first);
     expect(table.allocate(2, -1, { length: 3, bodyBytes: 1 })).toBe(first);
     expect(table.extras.size).toBe(0);
-    table.keepInMemory(first, new Uint8Array(3));
-    expect(table.memoryBytes).toBe(3);
+    table.memory.keep(first, new Uint8Array(3));
+    expect(table.memory.bytes).toBe(3);
     table.release(first);
-    expect([table.memoryBytes, table.used, table.end]).toEqual([0, 0, 1]);
+    expect([table.memory.bytes, table.used, table.end]).toEqual([0, 0, 1]);
     for (let i = 0; i <= CHUNK_SLOTS; i++) table.allocate(1, i, { length: 1, bodyBytes: 1 });
     expect(table.chunks.length).toBe(2);
     expect(table.position(CHUNK_SLOTS)).toBe(CHUNK_SLOTS);

@@ -16,13 +16,14 @@ import { distance, next } from './shared.ts';
 
 const TAG_BYTES_MAX = 32;
 const NOT_BEGUN = -1;
+const NO_TAG = Buffer.alloc(0);
 
 class Delivery implements OutgoingDelivery<unknown>, Outbound, Unsettled {
   readonly #link: OutgoingEndpoint;
   readonly handle: number;
   readonly context: unknown;
   readonly format: number;
-  readonly tag: Buffer;
+  tag: Buffer;
   id = NOT_BEGUN;
   isSent = false;
   isSettled = false;
@@ -39,6 +40,12 @@ class Delivery implements OutgoingDelivery<unknown>, Outbound, Unsettled {
     this.tag = tag;
     this.pieces = pieces;
     for (const piece of pieces) this.leftBytes += piece.length;
+  }
+
+  /** A delivery may stay unsettled for long, and these views would keep larger buffers alive. */
+  forgetBytes(): void {
+    this.pieces = [];
+    this.tag = NO_TAG;
   }
 
   settle(state?: DeliveryState): void {
@@ -202,7 +209,7 @@ export class OutgoingEndpoint extends LinkEndpoint implements OutgoingLink, Send
     this.#countWaiting(-delivery.leftBytes);
     delivery.isSent = session.write(this, delivery);
     this.#countWaiting(delivery.leftBytes);
-    if (delivery.isSent) delivery.pieces = [];
+    if (delivery.isSent) delivery.forgetBytes();
     else session.wait(this);
     return delivery.isSent;
   }

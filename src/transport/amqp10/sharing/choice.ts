@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import { realTime, type Timer } from '../../../base/clock.ts';
 import { isOutage } from '../../../core/errors.ts';
 import { peerNameOf, type TlsSource } from '../../net/tls-gate.ts';
@@ -75,7 +76,7 @@ class Choice implements Dialect {
         'ANONYMOUS',
       ],
       isRequired: false,
-      authenticate: (mechanism, response) => this.#authenticate(mechanism, Buffer.from(response)),
+      authenticate: (mechanism, response) => this.#authenticate(mechanism, ownedCopy(response)),
     };
   }
 

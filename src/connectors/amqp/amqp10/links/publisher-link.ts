@@ -1,3 +1,4 @@
+import { CacheCopier } from '../../../../base/memory/owned-bytes.ts';
 import { ACCEPTED, RELEASED, type Outcome } from '../../../../transport/amqp10/delivery-state.ts';
 import type { IncomingDelivery, IncomingLink } from '../../../../transport/amqp10/dialect.ts';
 import { readBeginning } from '../../../../transport/amqp10/message/beginning.ts';
@@ -113,6 +114,7 @@ class PublisherLink {
   readonly #converter: Converter;
   /** RabbitMQ ends a link to a deleted quorum queue or stream without an outcome, so that the send fails. */
   readonly #isReplicated: boolean;
+  readonly #copier = new CacheCopier();
   /** The last target, with the `to` or the routing key that it was made from. */
   #last: { readonly text: string; readonly target: PublishMethod } | undefined;
 
@@ -171,7 +173,7 @@ class PublisherLink {
     const named = address ?? parseVersion2(text);
     if (named === undefined)
       throw new AmqpError(CONDITIONS.preconditionFailed, `bad 'to' address string: ${text}`);
-    const target = publishTarget(named.exchange, named.routingKey ?? text);
+    const target = publishTarget(named.exchange, named.routingKey ?? text, this.#copier);
     const isOverQueueLink = address?.queue !== undefined && !isReplyName(address.queue);
     this.#last = { text, target: isOverQueueLink ? { ...target, isOverQueueLink } : target };
     return this.#last.target;

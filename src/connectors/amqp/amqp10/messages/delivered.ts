@@ -1,4 +1,5 @@
 /** Converts a delivery of AMQP 0-9-1 to a message of AMQP 1.0, by RabbitMQ's rules. */
+import { CacheCopier } from '../../../../base/memory/owned-bytes.ts';
 import { bufferOf } from '../../../../base/bytes.ts';
 import { encodeMessage, messagePieces } from '../../../../transport/amqp10/message/build.ts';
 import type { Header, Properties as PropertiesSection } from '../../../../transport/amqp10/message/read.ts';
@@ -33,6 +34,7 @@ type QueueTypeOf = (queue: string) => QueueType | undefined;
 export class Presenter {
   readonly #type: QueueType;
   readonly #typeOf: QueueTypeOf;
+  readonly #copier = new CacheCopier();
   #last: { header: Header; route: Buffer; annotations: Buffer; encoded: Buffer } | undefined;
 
   constructor(type: QueueType, typeOf: QueueTypeOf = () => undefined) {
@@ -67,9 +69,9 @@ export class Presenter {
     if (!hasBrokerHeaders)
       this.#last = {
         header,
-        route: Buffer.from(content.route),
-        annotations: Buffer.from(annotations),
-        encoded,
+        route: this.#copier.copy(content.route),
+        annotations: this.#copier.copy(annotations),
+        encoded: this.#copier.copy(encoded),
       };
     return [encoded, ...rest];
   }

@@ -1,5 +1,6 @@
 /** Converts a message of AMQP 1.0 to a publish of AMQP 0-9-1, by RabbitMQ's rules. */
 import { isUtf8 } from 'node:buffer';
+import { CacheCopier } from '../../../../base/memory/owned-bytes.ts';
 import {
   readFields,
   readHeader,
@@ -38,6 +39,7 @@ export interface Converted {
 /** Converts the messages of one link. Consecutive messages that differ only in their bodies share one conversion. */
 export class Converter {
   readonly #frameMax: number;
+  readonly #copier = new CacheCopier();
   #last: { readonly header: Buffer; readonly sections: Buffer; readonly converted: Converted } | undefined;
 
   /** Headers that would not fit into a frame of `frameMax` bytes reach only AMQP 1.0 receivers. */
@@ -56,8 +58,10 @@ export class Converter {
     const isPlain = bodyType !== ENCODED_BODY;
     if (isPlain && last?.sections.equals(sections) === true && last.header.equals(header))
       return { converted: last.converted, body };
-    const converted = convert(message, sections, bodyType, this.#frameMax);
-    this.#last = isPlain ? { header: Buffer.from(header), sections, converted } : undefined;
+    const copier = this.#copier;
+    const kept = copier.copy(sections);
+    const converted = convert(message, kept, bodyType, { frameMax: this.#frameMax, copier });
+    this.#last = isPlain ? { header: copier.copy(header), sections: kept, converted } : undefined;
     return { converted, body };
   }
 }
@@ -66,7 +70,7 @@ function convert(
   message: Sections,
   sections: Buffer,
   bodyType: string | undefined,
-  frameMax: number,
+  { frameMax, copier }: { readonly frameMax: number; readonly copier: CacheCopier },
 ): Converted {
   const header = readHeader(message.header);
   const properties = readProperties(message.properties);
@@ -94,7 +98,7 @@ function convert(
     ignored: annotations.size === 0 ? undefined : SCHEDULING.find((name) => annotations.has(name)),
     to: properties.to,
     subject: properties.subject,
-    properties: Object.assign(bytes, { sections, deliveryTime: deliveryTimeOf(annotations) }),
+    properties: Object.assign(copier.copy(bytes), { sections, deliveryTime: deliveryTimeOf(annotations) }),
   };
 }
 

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../../base/memory/owned-bytes.ts';
 import type { BrokerError } from '../../../../core/errors.ts';
 import type { Consumer as BrokerConsumer, ConsumerProfile } from '../../../../core/queue-types.ts';
 import type { FieldTable } from '../../wire/field-table.ts';
@@ -95,7 +96,7 @@ export class Consumer {
     };
     this.streamSequence = options.streamSequence;
     const tag = Buffer.from(options.tag, 'utf8');
-    this.tagBytes = Buffer.concat([Buffer.from([tag.length]), tag]);
+    this.tagBytes = ownedCopy(Buffer.concat([Buffer.from([tag.length]), tag]));
   }
 
   /**

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../../base/memory/owned-bytes.ts';
 import type { MethodArgs } from '../../wire/methods.ts';
 import { ReplyError } from '../../wire/reply.ts';
 import type { AmqpChannel } from '../amqp-channel.ts';
@@ -16,7 +17,7 @@ export function consumeReplies(
   if (channel.replyConsumer !== undefined) throw new ReplyError(406, 'reply consumer already set');
   if (!args.noAck) throw new ReplyError(406, 'reply consumer cannot acknowledge');
   const bytes = Buffer.from(tag, 'utf8');
-  const tagBytes = Buffer.concat([Buffer.from([bytes.length]), bytes]);
+  const tagBytes = ownedCopy(Buffer.concat([Buffer.from([bytes.length]), bytes]));
   const consumer = {
     name: host.replies.nameOf(host.ids.bytes(16)),
     vhost: host.vhost,

@@ -1,3 +1,4 @@
+import { unpinDeliveries } from '../../../../core/unpin-deliveries.ts';
 import { LinkedMap } from '../../../../base/linked-map.ts';
 import type { Delivery, LeaseToken } from '../../../../core/queue-types.ts';
 
@@ -47,6 +48,7 @@ export class ReceiveAttempts {
   remember(queue: string, id: string, received: Received, now: number): void {
     const key = keyOf(queue, id);
     this.#forget(key);
+    unpinDeliveries(received.deliveries);
     let bytes = 0;
     for (const delivery of received.deliveries) {
       bytes += delivery.message.body.byteLength + MESSAGE_BYTES;

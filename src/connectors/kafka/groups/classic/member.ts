@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../../base/memory/owned-bytes.ts';
 import type { Timer } from '../../../../base/clock.ts';
 import { decodeAssignment, decodeSubscription } from '../../wire/consumer-protocol.ts';
 import { ErrorCode, KafkaError, MalformedRequest } from '../../wire/errors.ts';
@@ -85,9 +86,9 @@ export function storedMemberOf({ id, profile, assignment }: Member): StoredMembe
 export function memberOf({ id, assignment, ...profile }: StoredMember): Member {
   const protocols = profile.protocols.map(({ name, metadata }) => ({
     name,
-    metadata: Buffer.from(metadata, 'base64'),
+    metadata: ownedCopy(Buffer.from(metadata, 'base64')),
   }));
-  return { id, profile: { ...profile, protocols }, assignment: Buffer.from(assignment, 'base64') };
+  return { id, profile: { ...profile, protocols }, assignment: ownedCopy(Buffer.from(assignment, 'base64')) };
 }
 
 /** Copies the bytes, which would otherwise keep the whole request in memory. Throws KafkaError above a limit. */
@@ -107,7 +108,7 @@ export function profileOf(request: JoinRequest): Profile {
     );
   const protocols = request.protocols.map(({ name, metadata }) => ({
     name,
-    metadata: new Uint8Array(metadata),
+    metadata: ownedCopy(metadata),
   }));
   return {
     instanceId,
