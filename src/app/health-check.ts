@@ -67,6 +67,7 @@ async function brokerConfig(environment: Environment, flags: readonly string[]):
 async function probe({ host, api, security }: Config, environment: Environment): Promise<HealthResult> {
   if (api.port === 0) throw new Error('API_PORT is 0, so the port is not known. Set it to a fixed port');
   const target = { host: LOOPBACK_OF[host] ?? host, port: api.port, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  // Without Node's own agent, the request never goes through a proxy.
   const request = { ...target, path: PROBE_PATH, agent: false };
   if (!hasTls(security) || security.allowPlain) return resultOf(httpGet(request));
 

@@ -1,4 +1,7 @@
 // Reads what an ordinary NATS account cannot ask for: each server's storage and `sync_interval`. See docs/adr/0073.
+import { get as httpGet, type IncomingMessage } from 'node:http';
+import { get as httpsGet } from 'node:https';
+import { text as readText } from 'node:stream/consumers';
 import type { NatsConnection } from '@nats-io/transport-node';
 import * as v from 'valibot';
 import { tryParseJson } from '../../base/json.ts';
@@ -100,12 +103,14 @@ async function askService({ nc, name }: ServerSources): Promise<readonly Varz[]>
 /** Returns the reason if the port cannot be read. */
 async function askPort(url: string): Promise<Varz | string> {
   try {
-    const response = await fetch(`${url.replace(/(\/varz)?\/?$/, '')}/varz`, {
-      redirect: 'error',
-      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+    const get = /^https:/i.test(url) ? httpsGet : httpGet;
+    // NATS belongs to the cluster, so this request never goes through a proxy. `fetch` has no way to say that.
+    const options = { agent: false, signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      get(`${url.replace(/(\/varz)?\/?$/, '')}/varz`, options, resolve).on('error', reject);
     });
-    const text = await response.text();
-    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
+    const text = await readText(response);
+    if (response.statusCode !== 200) throw new Error(`HTTP status ${response.statusCode ?? 0}`);
     const varz = v.safeParse(varzShape, tryParseJson(text));
     if (!varz.success) throw new Error('the answer is not from a NATS server with JetStream');
     return varz.output;

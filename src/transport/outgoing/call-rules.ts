@@ -1,3 +1,4 @@
+import type { LookupAddress } from 'node:dns';
 import { isIP } from 'node:net';
 import { parseAllowList, type AllowList } from './allow-list.ts';
 import { allowedLookup, type Lookup } from './allowed-lookup.ts';
@@ -28,6 +29,19 @@ export function addressRefusal(url: URL, rules: CallRules): string | undefined {
 
 export function lookupFor(url: URL, rules: CallRules): Lookup {
   return allowedLookup(rules.allow, notAllowed(rules), (address) => ownRefusal(address, url, rules));
+}
+
+/** Why a host name with these addresses may not be called, if any of them may be chosen. */
+export function resolvedRefusal(
+  url: URL,
+  found: readonly LookupAddress[],
+  rules: CallRules,
+): string | undefined {
+  const { allow } = rules;
+  const isAllowed =
+    allow.allowsName(hostOf(url)) || found.every(({ address }) => allow.allowsAddress(address));
+  const [own] = found.flatMap(({ address }) => ownRefusal(address, url, rules) ?? []);
+  return own ?? (isAllowed ? undefined : notAllowed(rules));
 }
 
 function ownRefusal(address: string, url: URL, { ownPorts }: CallRules): string | undefined {

@@ -1,12 +1,16 @@
 import { Agent, request as httpRequest } from 'node:http';
-import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
-import { Agent as TlsAgent, request as tlsRequest } from 'node:https';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { request as tlsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { realTime, type Clock } from '../../base/clock.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { decodeUriLeniently } from '../../base/percent.ts';
 import { LOOP_HEADER, OWN_PORT, STATUS_LOOP } from './own-ports.ts';
 import { addressRefusal, hostOf, lookupFor, portOf, type CallRules } from './call-rules.ts';
+import { ProxiedHosts } from './proxied-hosts.ts';
+import { mayUseProxy, nodeProxyEnv } from './proxy.ts';
+import { TlsAgent, type ConnectingOptions } from './tls-agent.ts';
 
 export interface OutgoingHttpOptions extends CallRules {
   readonly clock: Clock;
@@ -87,20 +91,26 @@ const PROBE_MS = 5_000;
 
 /**
  * Posts to hosts on an allow-list, with keep-alive. Every resolved address is checked, so a host name cannot lead to a
- * forbidden address.
+ * forbidden address. It uses a proxy if Node's own requests do (ADR-0111).
  */
 export class OutgoingHttp {
   readonly #options: OutgoingHttpOptions;
   readonly #plain: Agent;
   readonly #tls: TlsAgent;
+  readonly #proxyEnv = nodeProxyEnv();
+  readonly #proxied: ProxiedHosts;
+  /** The sockets that have been given to a request before. */
+  readonly #used = new WeakSet<Duplex>();
 
   constructor(options: OutgoingHttpOptions) {
     this.#options = options;
+    this.#proxied = new ProxiedHosts(options, options.clock);
     const pool = {
       keepAlive: true,
       maxSockets: options.connectionsPerHostMax,
       maxFreeSockets: 8,
       timeout: IDLE_CONNECTION_MS,
+      proxyEnv: this.#proxyEnv,
     };
     this.#plain = new Agent(pool);
     this.#tls = new TlsAgent({ ...pool, ...(options.trusted !== undefined && { ca: options.trusted }) });
@@ -121,6 +131,9 @@ export class OutgoingHttp {
 
   async #follow(post: OutgoingPost): Promise<PostOutcome> {
     let { url } = post;
+    // A redirect stays on the same host and port, so one check is enough.
+    const unsent = mayUseProxy(url, this.#proxyEnv) ? await this.#checkForProxy(post) : undefined;
+    if (unsent !== undefined) return post.reportsUnsent === true ? withProgress(unsent, false) : unsent;
     for (let redirects = 0; ; redirects++) {
       let outcome = await this.#once({ ...post, url });
       // Each stale connection leaves the pool, so this ends with a new connection at the latest.
@@ -139,8 +152,28 @@ export class OutgoingHttp {
     }
   }
 
+  /** The outcome of a request that must not be sent. A lookup cannot be cancelled, so it is left running. */
+  async #checkForProxy({ url, signal, timeoutMs }: OutgoingPost): Promise<Outcome | undefined> {
+    if (signal.aborted) return { kind: 'aborted' };
+    const { promise, resolve } = Promise.withResolvers<Outcome | undefined>();
+    const abort = (): void => resolve({ kind: 'aborted' });
+    const timer = realTime(this.#options.clock).after(timeoutMs, () =>
+      resolve({ kind: 'failed', reason: `EAI_AGAIN: no address within ${timeoutMs} ms`, allowed: true }),
+    );
+    signal.addEventListener('abort', abort);
+    void this.#proxied.check(url).then((problem) => resolve(problem && { kind: 'failed', ...problem }));
+    const outcome = await promise;
+    timer.cancel();
+    signal.removeEventListener('abort', abort);
+    return outcome;
+  }
+
   /** Why the broker may not call the URL. A name that cannot be resolved now is not refused. */
   refusalOf(url: URL): Promise<string | undefined> {
+    if (mayUseProxy(url, this.#proxyEnv))
+      return this.#proxied
+        .check(url)
+        .then((problem) => (problem?.allowed === false ? problem.reason : undefined));
     const host = hostOf(url);
     if (isIP(host) > 0) return Promise.resolve(addressRefusal(url, this.#options));
     return new Promise((done) =>
@@ -150,9 +183,11 @@ export class OutgoingHttp {
     );
   }
 
-  /** Whether the URL's host is allowed and accepts a TCP connection. Sends nothing. */
+  /** Whether the URL's host is allowed and accepts a TCP connection. Sends nothing. Behind a proxy, only the next request can show the latter. */
   canConnect(url: URL, signal: AbortSignal): Promise<boolean> {
     if (signal.aborted || addressRefusal(url, this.#options) !== undefined) return Promise.resolve(false);
+    if (mayUseProxy(url, this.#proxyEnv))
+      return this.#proxied.check(url).then((problem) => problem === undefined);
     const lookup = lookupFor(url, this.#options);
     return new Promise((done) => {
       const socket = connect({ host: hostOf(url), port: portOf(url), lookup, timeout: PROBE_MS });
@@ -177,7 +212,8 @@ export class OutgoingHttp {
     const refusal = addressRefusal(url, this.#options);
     if (refusal !== undefined) return Promise.resolve({ kind: 'failed', reason: refusal, allowed: false });
     return new Promise((done) => {
-      const call = this.#begin(url, post);
+      let connecting: Duplex | undefined;
+      const call = this.#begin(post, (socket) => (connecting = socket));
       let ended = false;
       let isKept = false;
       let isSent = false;
@@ -187,14 +223,18 @@ export class OutgoingHttp {
         call.end(post.body);
       };
       call.on('socket', (socket) => {
-        isKept = call.reusedSocket || (!socket.connecting && !socket.destroyed);
+        connecting = undefined;
+        isKept = this.#used.has(socket);
+        this.#used.add(socket);
         // If the server has closed a kept connection already, the poll shows it while the request can still be repeated safely.
-        if (isKept) void afterPoll().then(() => socket.destroyed || send());
+        // A new tunnel through a proxy is connected too.
+        if (!socket.connecting) void afterPoll().then(() => socket.destroyed || send());
         else socket.once(url.protocol === 'https:' ? 'secureConnect' : 'connect', send);
       });
       const end = (outcome: Outcome): void => {
         if (ended) return;
         ended = true;
+        connecting?.destroy();
         timer.cancel();
         signal.removeEventListener('abort', abort);
         done(post.reportsUnsent === true ? withProgress(outcome, isSent) : outcome);
@@ -228,10 +268,13 @@ export class OutgoingHttp {
     });
   }
 
-  #begin(url: URL, { method = 'POST', headers, body }: OutgoingPost): ClientRequest {
+  #begin(
+    { url, method = 'POST', headers, body, timeoutMs }: OutgoingPost,
+    onConnecting: (socket: Duplex) => void,
+  ): ClientRequest {
     const tls = url.protocol === 'https:';
     const via = this.#options.ownPorts?.via();
-    const options: RequestOptions = {
+    const options: ConnectingOptions = {
       method,
       agent: tls ? this.#tls : this.#plain,
       headers: {
@@ -241,6 +284,9 @@ export class OutgoingHttp {
       },
       maxHeaderSize: ANSWER_HEADER_BYTES_MAX,
       lookup: lookupFor(url, this.#options),
+      // Without it, a proxy would get only `IDLE_CONNECTION_MS` to open a tunnel.
+      timeout: timeoutMs,
+      onConnecting,
     };
     if (url.username !== '' || url.password !== '') {
       options.auth = `${decodeUriLeniently(url.username)}:${decodeUriLeniently(url.password)}`;
@@ -293,6 +339,10 @@ function readAnswer(
   answer.on('aborted', () => end({ kind: 'failed', reason: 'the response was truncated', allowed: true }));
 }
 
-function reasonOf(error: NodeJS.ErrnoException): string {
-  return error.code ?? error.message;
+function reasonOf({
+  code,
+  message,
+  statusCode,
+}: NodeJS.ErrnoException & { readonly statusCode?: number }): string {
+  return statusCode === undefined ? (code ?? message) : `ERR_PROXY_TUNNEL: the proxy answered ${statusCode}`;
 }

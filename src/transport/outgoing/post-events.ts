@@ -1,7 +1,7 @@
 import type { MessageEvent } from '../../core/ports/observer.ts';
 
 /** The failures that happen before a request is sent. */
-const BEFORE_SENDING = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|CERT/;
+const BEFORE_SENDING = /ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UNREACH|CERT|PROXY_TUNNEL/;
 
 type Transit = Pick<MessageEvent, 'transit'>;
 

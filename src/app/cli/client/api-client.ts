@@ -1,8 +1,9 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent, request as httpRequest, type IncomingMessage } from 'node:http';
+import { Agent as TlsAgent, request as httpsRequest } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import { Option, type Command } from 'commander';
 import * as v from 'valibot';
+import { isLoopbackHost } from '../../../transport/net/loopback.ts';
 import { stringifyExactJson } from '../../../base/exact-json.ts';
 import { tryParseJson } from '../../../base/json.ts';
 import { decryptKey } from '../../../input/files/private-key.ts';
@@ -18,6 +19,10 @@ const errorAnswer = v.object({ message: v.string() });
 
 /** Longest time without a byte of an answer, besides what the call itself waits for. */
 const SILENCE_MS = 30_000;
+
+/** Like Node's own agents, but without a proxy. */
+const POOL = { keepAlive: true, timeout: 5_000 };
+const DIRECT = { plain: new Agent(POOL), tls: new TlsAgent(POOL) };
 
 interface ApiOptions {
   readonly api: string;
@@ -183,9 +188,13 @@ export class ApiClient {
       ...(clientId === undefined ? {} : { 'x-client-id': headerValueOf('--client-id', clientId) }),
     };
     const send = url.protocol === 'https:' ? httpsRequest : httpRequest;
+    // A proxy would take a loopback address for its own machine.
+    const direct = isLoopbackHost(url.hostname) && {
+      agent: url.protocol === 'https:' ? DIRECT.tls : DIRECT.plain,
+    };
     return new Promise((resolve, reject) => {
       const timeout = SILENCE_MS + waitMs;
-      send(url, { method, headers, timeout, ...this.#tls, ...(signal && { signal }) }, resolve)
+      send(url, { method, headers, timeout, ...direct, ...this.#tls, ...(signal && { signal }) }, resolve)
         .on('error', (error) => reject(this.#silence(error)))
         .on('timeout', function onTimeout(this: { destroy(error: Error): void }) {
           this.destroy(new Error(`timed out after ${timeout / 1000} seconds`));

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { request as httpRequest, type ClientRequest, type IncomingMessage } from 'node:http';
-import { request as httpsRequest } from 'node:https';
+import { Agent, request as httpsRequest } from 'node:https';
 import { connect, isIP } from 'node:net';
 import type { Readable } from 'node:stream';
+import { mayUseProxy, nodeProxyEnv } from '../../../transport/outgoing/proxy.ts';
 import { OTHER_SERVICES_LIMITS } from './limits.ts';
 
 /** These describe one connection (RFC 9110 section 7.6.1). Node frames a body again if it has `Transfer-Encoding`. */
@@ -28,6 +29,8 @@ export class Upstream {
   /** The header value by which a request that comes back to this broker is recognized. */
   readonly via: string;
   readonly #address: { readonly host: string; readonly port: number };
+  /** Only for HTTPS: a proxy for plain HTTP would have to replace `Host`, which the signature covers. */
+  readonly #tlsAgent = new Agent({ proxyEnv: nodeProxyEnv() });
   readonly #open = new Set<ClientRequest>();
 
   constructor(url: string, id: string) {
@@ -52,7 +55,7 @@ export class Upstream {
     };
     const request =
       this.url.protocol === 'https:'
-        ? httpsRequest({ ...options, servername: isIP(host) === 0 ? host : '' })
+        ? httpsRequest({ ...options, agent: this.#tlsAgent, servername: isIP(host) === 0 ? host : '' })
         : httpRequest(options);
     this.#open.add(request);
     return request.once('close', () => this.#open.delete(request));
@@ -71,6 +74,11 @@ export class Upstream {
   }
 
   async acceptsConnections(): Promise<boolean> {
+    if (this.url.protocol === 'https:' && mayUseProxy(this.url, nodeProxyEnv()))
+      return this.call({ method: 'HEAD', url: '/', headers: ['Host', this.url.host] }).then(
+        () => true,
+        () => false,
+      );
     const socket = connect({ ...this.#address, timeout: OTHER_SERVICES_LIMITS.probeTimeoutMs });
     socket.on('timeout', () => socket.destroy(new Error('The connection timed out')));
     try {

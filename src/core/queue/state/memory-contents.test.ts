@@ -65,6 +65,6 @@ it('keeps every content, and charges what they keep alive, in any order of sends
       }
       expect([contents.size, contents.bytes]).toEqual([0, 0]);
     }),
-    { numRuns: 5 },
+    { seed: 1, numRuns: 5 },
   );
 });
