@@ -1,8 +1,3 @@
-import { hasLostCode } from '../base/lazy-code.ts';
-
-const LOST_CODE =
-  'a part of the program could not be loaded, because no file descriptor was free. Raise the limit of open files, and restart the broker';
-
 export type Phase = 'starting' | 'serving' | 'draining' | 'stopped';
 
 /** The answer of one readiness probe. */
@@ -20,13 +15,11 @@ export interface Readiness extends ProbeResult {
 
 /**
  * `resourceAlarm` says why sends are refused, and `outage` why consumers cannot be served. A disk or memory alarm is not an
- * outage: consumers are what ends the alarm, so a load balancer must keep sending them to the node. Nor is code that
- * could not be loaded, because the other protocols still work.
+ * outage: consumers are what ends the alarm, so a load balancer must keep sending them to the node.
  */
 export function readiness(phase: Phase, resourceAlarm: string | undefined, outage?: string): Readiness {
-  const sends = probeResult(phase, 'sends are refused', resourceAlarm);
   return {
-    ...(hasLostCode() ? { ready: false, phase, reasons: [...sends.reasons, LOST_CODE] } : sends),
+    ...probeResult(phase, 'sends are refused', resourceAlarm),
     consumers: probeResult(phase, 'consumers cannot be served', outage),
   };
 }

@@ -17,7 +17,6 @@ const EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   // It writes only to standard error and the terminal.
   'app/testing/keep-open.ts': ['writeFileSync', 'writeSync'],
   // These only read.
-  'base/lazy-code.ts': ['openSync'],
   'input/files/read-file.ts': ['openSync'],
   'journal/disk/files/free-space.ts': [WHOLE_MODULE],
   'journal/disk/lock/process-identity.ts': [WHOLE_MODULE],

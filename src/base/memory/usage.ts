@@ -1,5 +1,4 @@
 // On Linux, Node opens a file for these figures, and throws if the process has no file descriptor left. They then keep their last values.
-import { isOutOfDescriptors } from '../lazy-code.ts';
 
 let last: NodeJS.MemoryUsage = { rss: 0, heapTotal: 0, heapUsed: 0, external: 0, arrayBuffers: 0 };
 
@@ -16,7 +15,8 @@ function update(read: () => NodeJS.MemoryUsage): NodeJS.MemoryUsage {
   try {
     last = read();
   } catch (error) {
-    if (!isOutOfDescriptors(error)) throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== 'EMFILE' && code !== 'ENFILE') throw error;
   }
   return last;
 }

@@ -2,7 +2,6 @@ import { createServer, type RequestListener, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import type { MemoryAccount } from '../../base/memory/account.ts';
-import { loadCode } from '../../base/lazy-code.ts';
 import { nextTurn } from '../../base/turn.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
@@ -118,8 +117,8 @@ export class ApiListener extends TcpListener {
 export function lazyApp(log: Log, build: () => Promise<{ readonly app: FastifyInstance }>): RequestListener {
   let loading: ReturnType<typeof build> | undefined;
   return (request, response) => {
-    loading ??= loadCode(loadFastifyInSteps)
-      .then(() => loadCode(build))
+    loading ??= loadFastifyInSteps()
+      .then(build)
       .then(async (built) => {
         await nextTurn();
         await built.app.ready();

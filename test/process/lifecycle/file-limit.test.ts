@@ -70,3 +70,25 @@ it.skipIf(process.platform !== 'linux')(
     expect((await fetch(`http://127.0.0.1:${broker.port('api')}/ready`)).status).toBe(200);
   },
 );
+
+it.skipIf(process.platform !== 'linux')(
+  'serves the admin API after its first request came while it had no file descriptor left',
+  async () => {
+    const broker = await start();
+    const url = `http://127.0.0.1:${broker.port('api')}/api/v1/queues`;
+    const idle = await useUpDescriptors(broker.port('api'));
+    const statusOf = (): Promise<number | undefined> =>
+      fetch(url).then(
+        ({ status }) => status,
+        () => undefined,
+      );
+    const hasFailedToLoad = async (): Promise<boolean> => {
+      idle.shift()?.destroy();
+      await statusOf();
+      return broker.lines.some(({ message }) => message === 'Failed to load an HTTP API');
+    };
+    await expect.poll(hasFailedToLoad).toBe(true);
+    for (const socket of idle) socket.destroy();
+    await expect.poll(statusOf).toBe(200);
+  },
+);

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net';
-import { loadCode } from '../../../base/lazy-code.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
 import type { ChannelPrefix } from '../channel-prefixes.ts';
@@ -167,11 +166,9 @@ export class HostedConnector implements Connector {
   }
 
   async #create(): Promise<Loaded> {
-    const protocol = await loadCode(() => this.#parts.load());
+    const protocol = await this.#parts.load();
     this.#requireRunning();
-    const server = await loadCode(async () =>
-      protocol.createServer({ ...this.#context, ports: this.#ports }),
-    );
+    const server = await protocol.createServer({ ...this.#context, ports: this.#ports });
     try {
       await server.restore?.();
       this.#parts.install(server.hooks);
@@ -192,9 +189,14 @@ export class HostedConnector implements Connector {
     await this.#context.routesStarted;
     const { protocol, server } = await this.#load();
     const { host, browserOrigins, ownPorts, bodies, clock, log } = this.#context;
-    const open = await loadCode(async () =>
-      protocol.sessionsOf(listener, server.shared, { host, browserOrigins, ownPorts, bodies, clock, log }),
-    );
+    const open = await protocol.sessionsOf(listener, server.shared, {
+      host,
+      browserOrigins,
+      ownPorts,
+      bodies,
+      clock,
+      log,
+    });
     return (context) => {
       // Only a client that has logged in can store messages, and nobody else may cause a write to the store.
       const logIn: SessionContext['logIn'] = async (credentials) => {
