@@ -20,9 +20,12 @@ const shared = {
   environment: 'node',
   restoreMocks: true,
   unstubEnvs: true,
-  setupFiles: ['compile-cache', 'internal-errors', ...(POLYMQ_TEST_STALLS === '1' ? ['stalls'] : [])].map(
-    (name) => `test/support/harness/${name}.setup.ts`,
-  ),
+  setupFiles: [
+    'compile-cache',
+    'internal-errors',
+    'kafkajs-warning',
+    ...(POLYMQ_TEST_STALLS === '1' ? ['stalls'] : []),
+  ].map((name) => `test/support/harness/${name}.setup.ts`),
   // A condition that is waited for may take long on a busy machine.
   expect: { poll: { timeout: 15_000 } },
   env: {
