@@ -6,6 +6,7 @@ import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { Command } from 'commander';
+import { describeError } from '../core/errors.ts';
 import { SystemClock } from '../base/clock.ts';
 import { decryptKey, passphraseAt } from '../input/files/private-key.ts';
 import { readPemFile } from '../input/files/read-file.ts';
@@ -38,8 +39,7 @@ export async function checkHealth(environment: Environment, commandLineFile?: st
     const config = await brokerConfig(environment, await serveFlags(commandLineFile));
     return await probe(config, environment);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    return { healthy: false, message: `Health check failed: ${reason}` };
+    return { healthy: false, message: `Health check failed: ${describeError(error)}` };
   }
 }
 

@@ -118,5 +118,8 @@ export function rejoining(): BrokerError {
 
 /** The message of whatever was caught. */
 export function describeError(caught: unknown): string {
+  // Node reports a host whose addresses all fail without a message of its own.
+  if (caught instanceof AggregateError && caught.message === '')
+    return caught.errors.map(describeError).join('; ');
   return caught instanceof Error ? caught.message : String(caught);
 }

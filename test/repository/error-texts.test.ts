@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 const ROOT = join(import.meta.dirname, '../..');
 
 /** The usual ways to spell an error's text. */
-const TEXT = String.raw`\b(?:message|details|reason|(?:String|reasonOf|messageOf)\((?:error|caught|cause)\))`;
+const TEXT = String.raw`\b(?:message|details|reason|(?:String|reasonOf|messageOf|describeError)\((?:error|caught|cause)\))`;
 const MATCHING = new RegExp(
   [
     String.raw`${TEXT}\s*\??\.(?:includes|startsWith|endsWith|match|matchAll|search|indexOf)\(`,

@@ -4,6 +4,7 @@ import { get as httpsGet } from 'node:https';
 import { text as readText } from 'node:stream/consumers';
 import type { NatsConnection } from '@nats-io/transport-node';
 import * as v from 'valibot';
+import { describeError } from '../../core/errors.ts';
 import { tryParseJson } from '../../base/json.ts';
 
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -116,6 +117,6 @@ async function askPort(url: string): Promise<Varz | string> {
     return varz.output;
   } catch (error) {
     const reason = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    return `${url}: ${reason instanceof Error ? reason.message : String(reason)}`;
+    return `${url}: ${describeError(reason)}`;
   }
 }

@@ -10,7 +10,7 @@ import {
 } from 'jose';
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
-import { BrokerError } from '../../core/errors.ts';
+import { BrokerError, describeError } from '../../core/errors.ts';
 import { readCredentialFile } from '../../input/files/read-file.ts';
 import { isTrustedUrl, splitAudiences, type AuthenticationConfig } from '../config/security.ts';
 
@@ -148,7 +148,9 @@ export class OidcProvider {
       this.#problem = undefined;
       if (JSON.stringify(discovered.keys.jwks()) !== before) this.onNewKeys?.();
     } catch (caught) {
-      const error = String(caught instanceof Error && caught.cause instanceof Error ? caught.cause : caught);
+      const error = describeError(
+        caught instanceof Error && caught.cause instanceof Error ? caught.cause : caught,
+      );
       if (error !== this.#problem)
         this.#log.warn(
           'Failed to fetch the keys of AUTHENTICATION_OIDC_ISSUER; any earlier keys stay in use',

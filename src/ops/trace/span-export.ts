@@ -7,6 +7,7 @@ import {
   serviceNameEnvDetector,
 } from '@opentelemetry/resources';
 import { BatchSpanProcessor, TracerProvider, type SpanExporter } from '@opentelemetry/sdk-trace';
+import { describeError } from '../../core/errors.ts';
 import type { Log } from '../../base/log.ts';
 import type { ChannelPrefix } from '../../connectors/kit/channel-prefixes.ts';
 import type { MessageEvents } from '../../core/ports/observer.ts';
@@ -91,7 +92,7 @@ function loggingFailures(exporter: SpanExporter, log: Log): SpanExporter {
           log.warn(
             'Failed to export spans to OTEL_EXPORTER_OTLP_ENDPOINT. They are dropped until it works again',
             {
-              reason: result.error?.message,
+              reason: result.error && describeError(result.error),
             },
           );
         if (!hasFailed && isFailing) log.info('Exporting spans works again');

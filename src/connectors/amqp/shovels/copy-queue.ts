@@ -1,10 +1,11 @@
+import { describeError } from '../../../core/errors.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 import type { RegistryEntry } from '../../../core/registry/types.ts';
 import type { Table } from '../../../input/schemas/read.ts';
 import type { ConnectionContext } from '../connection/context.ts';
 import { SHOVEL_KIND, type CopyBinding, type ShovelRecord } from '../model/shovels.ts';
 import { SHOVEL_LIMITS } from './limits.ts';
-import { ensureQueue, reasonOf, type ShovelSession } from './session.ts';
+import { ensureQueue, type ShovelSession } from './session.ts';
 
 /** The queue in which a shovel collects the messages of its source exchange. */
 export class CopyQueue {
@@ -101,7 +102,7 @@ export class CopyQueue {
       vhost,
       shovel: name,
       queue: this.#binding.queue,
-      reason: reasonOf(caught),
+      reason: describeError(caught),
     });
   }
 

@@ -1,4 +1,5 @@
 import { Socket } from 'node:net';
+import { describeError } from '../../../core/errors.ts';
 import { CacheCopier } from '../../../base/memory/owned-bytes.ts';
 import { bufferOf } from '../../../base/bytes.ts';
 import type { Table } from '../../../input/schemas/read.ts';
@@ -13,7 +14,7 @@ import type { PublishMethod } from '../wire/command-reader.ts';
 import { EMPTY_TABLE } from '../wire/field-table.ts';
 import { ReplyError } from '../wire/reply.ts';
 import type { ShovelSession, Subscription, ShovelMessage } from './session.ts';
-import { reasonOf, REFUSED, UNROUTABLE } from './session.ts';
+import { REFUSED, UNROUTABLE } from './session.ts';
 import { silentLog } from '../../../base/log.ts';
 import { StrictMode } from '../../../core/strict/strict-mode.ts';
 import type { BrokerView } from '../../../core/broker-api.ts';
@@ -183,7 +184,7 @@ export class LocalSession implements ShovelSession {
         ),
       );
     } catch (caught) {
-      done(reasonOf(caught));
+      done(describeError(caught));
     }
   }
 
@@ -211,7 +212,7 @@ export class LocalSession implements ShovelSession {
       try {
         this.#channel.settle(tag, 'ack');
       } catch (caught) {
-        this.#end(reasonOf(caught));
+        this.#end(describeError(caught));
       }
     });
   }

@@ -1,18 +1,12 @@
 import type { Channel, ChannelModel, ConfirmChannel, Message } from 'amqplib';
+import { describeError } from '../../../core/errors.ts';
 import type { Clock } from '../../../base/clock.ts';
 import type { Table } from '../../../input/schemas/read.ts';
 import { readPublishProperties } from '../mapping/publish-properties.ts';
 import { SHOVEL_LIMITS } from './limits.ts';
 import { keepPropertiesRaw, messageOf, publishRaw } from './raw-properties.ts';
 import { connectRemote, type RemoteLogin } from './remote-connection.ts';
-import {
-  reasonOf,
-  REFUSED,
-  UNROUTABLE,
-  type ShovelSession,
-  type ShovelMessage,
-  type Subscription,
-} from './session.ts';
+import { REFUSED, UNROUTABLE, type ShovelSession, type ShovelMessage, type Subscription } from './session.ts';
 
 interface Unconfirmed {
   readonly message: ShovelMessage;
@@ -94,7 +88,7 @@ export class RemoteSession implements ShovelSession {
     if ('x-expires' in args) return false;
     return this.#withChannel((channel) => channel.assertQueue(queue, { arguments: args })).then(
       () => false,
-      (caught: unknown) => reasonOf(caught).includes("'x-expires'"),
+      (caught: unknown) => describeError(caught).includes("'x-expires'"),
     );
   }
 
@@ -154,12 +148,12 @@ export class RemoteSession implements ShovelSession {
         else
           this.#isKeptForLater(message).then(
             (isKept) => this.#isEnded || done(isKept ? undefined : UNROUTABLE),
-            (caught: unknown) => this.#end(reasonOf(caught)),
+            (caught: unknown) => this.#end(describeError(caught)),
           );
       });
       this.#unconfirmed.add(sent);
     } catch (caught) {
-      done(reasonOf(caught));
+      done(describeError(caught));
     }
   }
 
@@ -215,7 +209,8 @@ export class RemoteSession implements ShovelSession {
       return false;
     } catch (caught) {
       return (
-        (caught as { code?: unknown }).code === 403 || /current is '+x-delayed-message/.test(reasonOf(caught))
+        (caught as { code?: unknown }).code === 403 ||
+        /current is '+x-delayed-message/.test(describeError(caught))
       );
     }
   }

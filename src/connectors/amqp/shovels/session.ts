@@ -61,9 +61,3 @@ export async function ensureQueue(
   if (endpoint.isPredeclared) throw new Error(`the predeclared queue '${queue}' does not exist`);
   await session.declare(queue, endpoint.queueArguments);
 }
-
-export function reasonOf(caught: unknown): string {
-  // Node reports a host whose addresses all fail without a message of its own.
-  if (caught instanceof AggregateError) return caught.errors.map(reasonOf).join('; ');
-  return caught instanceof Error ? caught.message : String(caught);
-}

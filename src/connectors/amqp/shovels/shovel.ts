@@ -1,4 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
+import { describeError } from '../../../core/errors.ts';
 import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
 import { pause } from '../../kit/delivery/pause.ts';
 import { channelOf } from '../mapping/queue-channel.ts';
@@ -12,7 +13,7 @@ import { LocalSession } from './local-session.ts';
 import { copyBindingOf, type ShovelPlan, planOf, type EndpointPlan } from './plan.ts';
 import { type ShovelStatus, type ShovelRecord, SHOVEL_KIND } from '../model/shovels.ts';
 import { rewrite } from './rewrite.ts';
-import { ensureQueue, reasonOf, type ShovelSession } from './session.ts';
+import { ensureQueue, type ShovelSession } from './session.ts';
 import { Transfer } from './transfer.ts';
 import type { ShovelUri } from './uri.ts';
 import type { Worker } from '../../kit/delivery/worker-kind.ts';
@@ -229,7 +230,7 @@ export class Shovel implements Worker<unknown> {
     for (let attempt = 0, failures = 0; ; attempt++) {
       const [forwarded, startedAt] = [this.#forwarded, this.#clock.now()];
       endpoint.uri = uris[attempt % uris.length] ?? uris[0];
-      const reason = await this.#withSession(endpoint, signal, serve).catch(reasonOf);
+      const reason = await this.#withSession(endpoint, signal, serve).catch(describeError);
       if (endpoint === this.#source) this.#onPrepared();
       if (signal.aborted) return;
       if (endpoint.problem === undefined) this.#since = this.#context.clock.now();

@@ -1,8 +1,9 @@
+import { describeError } from '../../../core/errors.ts';
 import type { Clock, Timer } from '../../../base/clock.ts';
 import { CYCLE } from './cycles.ts';
 import { SHOVEL_LIMITS } from './limits.ts';
 import type { ShovelPlan } from './plan.ts';
-import { reasonOf, type ShovelSession, type ShovelMessage } from './session.ts';
+import { type ShovelSession, type ShovelMessage } from './session.ts';
 
 export interface TransferOptions extends Pick<ShovelPlan, 'ackMode' | 'prefetch'> {
   readonly clock: Clock;
@@ -159,7 +160,7 @@ export class Transfer {
       isCircling = this.#options.leadsBack(message);
       message = this.#options.rewrite(message);
     } catch (caught) {
-      item.refusal = `A message is held, because its properties cannot be read: ${reasonOf(caught)}`;
+      item.refusal = `A message is held, because its properties cannot be read: ${describeError(caught)}`;
       return;
     }
     if (this.#heldRoutes.size > 0 && this.#heldRoutes.has(routeOf(message))) return;

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
+import { describeError } from '../../../../core/errors.ts';
 import type { MigrationRun } from '../../../kit/migration.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
 import { keyOf, labelOf } from '../steps.ts';
 import type { Migration } from './migration.ts';
@@ -90,7 +90,7 @@ export class Drain {
     this.#surveyedAt = clock.now();
     this.#surveyFailure = await this.#look().then(
       () => undefined,
-      (caught: unknown) => reasonOf(caught).split('\n')[0],
+      (caught: unknown) => describeError(caught).split('\n')[0],
     );
     if (this.#surveyFailure !== undefined) for (const move of moves) move.consumers?.forgetPolls();
     if (this.#migration.isFollowing) this.#consumers.update(this.#migration);

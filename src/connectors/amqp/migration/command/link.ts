@@ -1,9 +1,9 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Channel, ChannelModel } from 'amqplib';
+import { describeError } from '../../../../core/errors.ts';
 import { SHOVEL_LIMITS } from '../../shovels/limits.ts';
 import { keepPropertiesRaw } from '../../shovels/raw-properties.ts';
 import { connectRemote, type RemoteLogin } from '../../shovels/remote-connection.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
 import { EXCLUSIVE, OWN_PREFIX } from './own-queues.ts';
 
@@ -99,9 +99,9 @@ export class Link {
       this.#cut.abort();
       // Until then, the other queues get the same failure at once.
       void setTimeout(MIGRATION_LIMITS.retryMs).then(() => (this.#model = undefined));
-      const reason = reasonOf(caught).includes('ConnectionOpenOk')
+      const reason = describeError(caught).includes('ConnectionOpenOk')
         ? `RabbitMQ refused it. Give '${remote.user}' all permissions there`
-        : reasonOf(caught);
+        : describeError(caught);
       throw new Error(`cannot open vhost '${vhost}' at ${remote.host}:${remote.port}: ${reason}`, {
         cause: caught,
       });
@@ -118,7 +118,7 @@ async function lock(model: ChannelModel): Promise<string | undefined> {
       await channel.close();
       return undefined;
     } catch (caught) {
-      if ((caught as { code?: unknown }).code !== RESOURCE_LOCKED) return reasonOf(caught);
+      if ((caught as { code?: unknown }).code !== RESOURCE_LOCKED) return describeError(caught);
     }
     if (attempt >= MIGRATION_LIMITS.attempts)
       throw new Error(

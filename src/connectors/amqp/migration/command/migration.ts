@@ -1,7 +1,7 @@
+import { describeError } from '../../../../core/errors.ts';
 import { SystemIds } from '../../../../base/ids.ts';
 import type { MigrationRun } from '../../../kit/migration.ts';
 import { readText } from '../../management/definitions/entries.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import type { RemoteBroker } from '../../shovels/uri.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
 import { checkedCall } from './answers.ts';
@@ -143,7 +143,7 @@ export class Migration implements Endpoints {
     const { present, queues } = this.survey;
     const unreachable = new Map<string, string>();
     for (const vhost of new Set(this.waitingQueues.map((one) => one.vhost)))
-      await this.#checkLink(vhost).catch((caught: unknown) => unreachable.set(vhost, reasonOf(caught)));
+      await this.#checkLink(vhost).catch((caught: unknown) => unreachable.set(vhost, describeError(caught)));
     const unlocked = [...this.#links].flatMap(([vhost, { lockRefusal }]) =>
       lockRefusal === undefined ? [] : [[vhost, lockRefusal] as const],
     );
@@ -177,7 +177,7 @@ export class Migration implements Endpoints {
           .cleanUp()
           .catch((caught: unknown) =>
             left.push(
-              `'${ownQueueName(CATCH_PREFIX, move.target.name)}' stays in RabbitMQ for ${labelOf(move.target)}: ${reasonOf(caught)}`,
+              `'${ownQueueName(CATCH_PREFIX, move.target.name)}' stays in RabbitMQ for ${labelOf(move.target)}: ${describeError(caught)}`,
             ),
           );
     return left;

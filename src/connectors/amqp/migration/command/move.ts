@@ -1,5 +1,5 @@
+import { describeError } from '../../../../core/errors.ts';
 import type { Clock } from '../../../../base/clock.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
 import type { CallStep, QueueName, Requests } from '../steps.ts';
 import type { Link } from './link.ts';
@@ -54,7 +54,7 @@ export abstract class Move {
         this.failure = undefined;
       } while (this.moved > before && clock.now() < startedAt + MIGRATION_LIMITS.turnMs);
     } catch (caught) {
-      this.failure = reasonOf(caught).split('\n')[0];
+      this.failure = describeError(caught).split('\n')[0];
     }
     if ((this.failure ?? this.refusal) !== undefined) this.rest();
   }

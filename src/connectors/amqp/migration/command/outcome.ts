@@ -1,6 +1,6 @@
 // Decides whether a migration is complete.
+import { describeError } from '../../../../core/errors.ts';
 import type { MigrationRun } from '../../../kit/migration.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import { keyOf, labelOf, type QueueUsage } from '../steps.ts';
 import type { Migration } from './migration.ts';
 import type { Move } from './move.ts';
@@ -138,7 +138,7 @@ async function compareAgain(
     ];
     return { findings: plan.findings, conflicts };
   } catch (caught) {
-    return { findings: [], conflicts: [`Cannot compare the brokers: ${reasonOf(caught)}`] };
+    return { findings: [], conflicts: [`Cannot compare the brokers: ${describeError(caught)}`] };
   }
 }
 

@@ -1,5 +1,5 @@
 import { setTimeout } from 'node:timers/promises';
-import { reasonOf } from '../../shovels/session.ts';
+import { describeError } from '../../../../core/errors.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
 import { keyOf, labelOf, type Answers, type Subscriber } from '../steps.ts';
 import type { Migration } from './migration.ts';
@@ -66,7 +66,7 @@ export class ProxyQueues {
     for (const [key, subscriber] of wanted)
       await this.#mirror(key, subscriber).catch((caught: unknown) =>
         this.#warn(
-          `Cannot forward to ${subscriber.label}: ${reasonOf(caught).replace(/polymq-migrate-[\w-]+/, `${OWN_PREFIX}*`)}`,
+          `Cannot forward to ${subscriber.label}: ${describeError(caught).replace(/polymq-migrate-[\w-]+/, `${OWN_PREFIX}*`)}`,
         ),
       );
     this.#version = version;
@@ -95,7 +95,7 @@ export class ProxyQueues {
         .then(() => proxy.protect())
         .then(
           () => unbound.push(proxy),
-          (caught: unknown) => report(proxy, reasonOf(caught)),
+          (caught: unknown) => report(proxy, describeError(caught)),
         );
     const moves = unbound.map(({ move }) => move);
     for (const move of moves) move.wake();
@@ -103,7 +103,7 @@ export class ProxyQueues {
     for (const proxy of unbound) {
       const { ready, failure, refusal } = proxy.move;
       if (ready > 0) report(proxy, failure ?? refusal ?? 'the command has stopped before it could move them');
-      else await proxy.delete(true).catch((caught: unknown) => report(proxy, reasonOf(caught)));
+      else await proxy.delete(true).catch((caught: unknown) => report(proxy, describeError(caught)));
     }
     const risks = unbound.flatMap(({ risk }) => risk ?? []);
     return [...left, ...unaccepted(risks, this.#migration.selection).map(describeRisk)];
@@ -129,7 +129,7 @@ export class ProxyQueues {
   async #keepUpdating(signal: AbortSignal): Promise<void> {
     while (!signal.aborted)
       await this.update().catch((caught: unknown) => {
-        this.#warn(`Cannot follow Polymq's bindings: ${reasonOf(caught).split('\n')[0] ?? ''}`);
+        this.#warn(`Cannot follow Polymq's bindings: ${describeError(caught).split('\n')[0] ?? ''}`);
         return setTimeout(MIGRATION_LIMITS.retryMs);
       });
   }
@@ -168,7 +168,7 @@ export class ProxyQueues {
       for (const line of await describeMissingBindings(this.#migration.api, subscribers)) this.#warn(line);
       return true;
     } catch (caught) {
-      this.#warn(reasonOf(caught));
+      this.#warn(describeError(caught));
       return false;
     }
   }

@@ -3,10 +3,9 @@ import { setTimeout } from 'node:timers/promises';
 import * as v from 'valibot';
 import { keepingNumbers } from '../../../../base/exact-json.ts';
 import { isObject, tryParseJson } from '../../../../base/json.ts';
-import { BrokerError, invalidArgument } from '../../../../core/errors.ts';
+import { BrokerError, invalidArgument, describeError } from '../../../../core/errors.ts';
 import type { Environment } from '../../../../input/files/variables.ts';
 import type { Table } from '../../../../input/schemas/read.ts';
-import { reasonOf } from '../../shovels/session.ts';
 import { parseUri, type RemoteBroker } from '../../shovels/uri.ts';
 import type { EstateBinding } from '../estate.ts';
 import { MIGRATION_LIMITS } from '../limits.ts';
@@ -179,7 +178,7 @@ export class SourceApi {
     } catch (caught) {
       throw new BrokerError(
         'unavailable',
-        `Cannot change ${url}: ${reasonOf((caught as Error).cause ?? caught)}`,
+        `Cannot change ${url}: ${describeError((caught as Error).cause ?? caught)}`,
       );
     }
   }
@@ -247,7 +246,7 @@ export class SourceApi {
     } catch (caught) {
       throw new BrokerError(
         'unavailable',
-        `Cannot read ${url.replace(/\?.*/, '')}: ${reasonOf((caught as Error).cause ?? caught)}`,
+        `Cannot read ${url.replace(/\?.*/, '')}: ${describeError((caught as Error).cause ?? caught)}`,
       );
     }
   }
@@ -262,7 +261,7 @@ function readAmqpUri(uri: string): RemoteBroker {
     const { remote, vhost } = parseUri(uri);
     if (remote !== undefined && vhost === '/') return remote;
   } catch (caught) {
-    throw invalidArgument(`--amqp ${reasonOf(caught)}`);
+    throw invalidArgument(`--amqp ${describeError(caught)}`);
   }
   throw invalidArgument('--amqp needs a host, and takes no virtual host. Choose those with --vhost.');
 }
