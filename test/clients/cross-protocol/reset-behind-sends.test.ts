@@ -131,7 +131,7 @@ const SENDERS: Readonly<Record<string, (name: string) => Promise<Sender>>> = {
     return {
       socket: wire.socket,
       send: () => void wire.send('Produce', 11, { acks: 0, topicData }),
-      countStored: async () => Number((await fetchFrom(reader, name, 0)).highWatermark),
+      countStored: async () => (await fetchFrom(reader, name, 0)).highWatermark,
     };
   },
 };

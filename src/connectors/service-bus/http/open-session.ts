@@ -38,7 +38,6 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
   loginDeadline.start(FIRST_TOKEN_MS_MAX);
   let isTrusted = !shared.keys.isTokenRequired;
   let amqp: Session | undefined;
-  let carrier: WebSocketStream | undefined;
   let http: PeerConnection | undefined;
   const context: SessionContext = {
     ...given,
@@ -48,7 +47,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
       return client;
     },
   };
-  const serveAmqp = (stream: Duplex): void => void (amqp = openAmqp(context, shared, stream));
+  const serveAmqp = (stream: Duplex): void => void (amqp = over(stream, openAmqp(context, shared, stream)));
   const begin = (head: Buffer): void => {
     if (isTrusted) loginDeadline.end();
     if (head[0] === AMQP_FIRST_BYTE) {
@@ -69,7 +68,7 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
           const rules = { ...WEB_SOCKETS, bodies, clock, hasLoggedIn: () => isTrusted };
           if (
             !acceptWebSocket(exchange, rules, (webSocket) =>
-              serveAmqp((carrier = new WebSocketStream(webSocket, exchange.socket))),
+              serveAmqp(new WebSocketStream(webSocket, exchange.socket)),
             )
           )
             replyUpgradeRequired(exchange, 'This path serves AMQP over WebSockets.');
@@ -97,9 +96,14 @@ export function openSession(given: SessionContext, common: SharedWithHttp, openA
       else peer.drain();
     },
     destroy: () => {
-      if (carrier === undefined) amqp?.destroy();
-      else carrier.afterInput(() => amqp?.destroy());
+      amqp?.destroy();
       socket.destroy();
     },
   };
+}
+
+/** A session on a WebSocket ends only after the messages that its connection had read. */
+function over(stream: Duplex, session: Session): Session {
+  if (!(stream instanceof WebSocketStream)) return session;
+  return { ...session, destroy: () => stream.afterInput(() => session.destroy()) };
 }
