@@ -16,6 +16,7 @@ export default {
     'test/compare/*/suite.ts',
     'test/simulation/{run,search}.ts',
     'test/connector-rules/support/record-modules.ts',
+    'test/connector-rules/support/track-pooled-buffers.ts',
     'test/support/harness/*.setup.ts',
     'test/system/other-languages/service-bus/vendor/*.ts',
     'web/src/main.tsx',
