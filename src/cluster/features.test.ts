@@ -3,9 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryCluster } from '../../test/support/cluster/memory-cluster.ts';
+import { WatchedJournal } from '../../test/support/core/watched-journal.ts';
 import { SystemClock } from '../base/clock.ts';
 import { silentLog } from '../base/log.ts';
 import { openBroker } from '../core/broker.ts';
+import { channelName } from '../core/channel-name.ts';
 import type { Journal } from '../core/ports/journal.ts';
 import {
   featuresInUse,
@@ -137,6 +139,31 @@ describe('a feature that needs new records, in a cluster', () => {
     await recording;
     for (const node of nodes) expect(featuresInUse(node.broker.registry)).toContain(FEATURE);
   });
+
+  it.each(['crash', 'stop'] as const)(
+    "is recorded by the next leader after a %s of the controller's leader between its two checkpoints",
+    async (ending) => {
+      const { cluster, leader } = await startCluster();
+      const successor = await cluster.join();
+      const { broker } = await cluster.join('gateway');
+      const channel = channelName('jobs');
+      await broker.change([{ do: 'create-queue', channel, at: 'home' }]);
+      await broker.send([{ channel, body: Buffer.from('kept') }]);
+      const written = vi.spyOn(WatchedJournal.prototype, 'writeCheckpoint');
+      onTestFinished(() => written.mockRestore());
+      let ended: unknown;
+      written.mockImplementationOnce(async function (this: WatchedJournal, ...checkpoint) {
+        await this.memory.writeCheckpoint(...checkpoint);
+        ended = Promise.resolve(leader[ending]()).then(() => successor.leadController());
+      });
+
+      await recordFeatures({ leaseMs: 400, clusterClock: base.clock }, broker, featureChanges);
+      expect(ended).toBeDefined();
+      await ended;
+      expect(featuresInUse(broker.registry)).toContain(FEATURE);
+      expect(await broker.peek(channel, 10)).toHaveLength(1);
+    },
+  );
 
   it('lets no node serve under a leader that is older than the previous release', async () => {
     const { cluster, leader } = await startCluster();

@@ -29,7 +29,7 @@ export function featureChanges(registry: RegistryView): readonly Change[] {
   return hadWindows ? [...missing, { do: 'put', ...WINDOWS_USED, value: true }] : missing;
 }
 
-/** Has the controller's leader write the changes that are due, as one entry. Rejects if it cannot within four node leases. */
+/** Has the controller's leader write the changes that are due, as one entry. Rejects with the last error if every attempt fails. */
 export async function recordFeatures(
   { leaseMs, clusterClock }: RecordingParts,
   controller: Pick<OwnBroker, 'change' | 'registry'>,

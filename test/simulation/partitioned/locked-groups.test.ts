@@ -5,7 +5,8 @@ import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
 import { withoutStacks } from '../stacks.ts';
 import { PartitionedWorld } from './world.ts';
 
-const SEEDS = scaled(15);
+/** A single seed may park no message, so even CI's tenth of these must be several. */
+const SEEDS = scaled(50);
 const FIRST_SEED = seedOr(1);
 const SEEDS_OF_A_BUG = 20;
 /** A seed that runs alone prints its events. */
