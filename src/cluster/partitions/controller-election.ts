@@ -132,7 +132,7 @@ export class ControllerElection {
 
   start(parts: ElectionParts): void {
     this.#parts = parts;
-    this.#running = this.#run(parts).catch((error: unknown) => this.#failed.reject(error as Error));
+    this.#running = this.#run(parts).catch((error: unknown) => this.#failed.reject(error));
   }
 
   /** This node will not become the leader from now on. If it leads already, it goes on until `handOver` or `close`. */
@@ -227,7 +227,7 @@ export class ControllerElection {
           this.#hasCaughtUp = !replica.isStopping && (this.#hasCaughtUp || replica.isCaughtUp);
           parts.coordinator.announce();
         },
-        failedAsLeader: (error) => this.#failed.reject(error as Error),
+        failedAsLeader: (error) => this.#failed.reject(error),
       },
       { acquireFirst },
     );
