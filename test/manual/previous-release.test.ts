@@ -5,13 +5,14 @@ import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { RELEASE } from '../../scripts/build-release.ts';
+import { VERSION } from '../../src/app/version.ts';
 import * as blocks from './blocks.ts';
 import { BREAKS } from './breaks.ts';
 import type * as recipes from './recipes/index.ts';
 import { describePages } from './runner.ts';
 
 /** The release's pages, with its own recipes and the module through which they read the pages. */
-const PATHS = ['README.md', 'deploy/README.md', 'docs', 'test/manual'];
+const PATHS = ['package.json', 'README.md', 'deploy/README.md', 'docs', 'test/manual'];
 
 const folder = join(blocks.ROOT, '.cache/previous-manual');
 rmSync(folder, { recursive: true, force: true });
@@ -21,14 +22,16 @@ execFileSync('git', ['archive', `--output=${join(folder, 'pages.tar')}`, RELEASE
 });
 execFileSync('tar', ['xf', 'pages.tar'], { cwd: folder });
 
+const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
 const released = (await import(join(folder, 'test/manual/blocks.ts'))) as typeof blocks;
 const { RECIPES } = (await import(join(folder, 'test/manual/recipes/index.ts'))) as typeof recipes;
 
-/** The blocks of a page, after the upgrade steps. */
+/** The blocks of a page after the upgrade steps, with this release's packages in place of the previous ones. */
 function upgradedBlocks(page: string): blocks.Block[] {
+  const own = BREAKS.filter((one) => one.page === page);
   return released.readBlocks(page).map((block) => {
-    const own = BREAKS.filter((one) => one.page === page);
-    return { ...block, code: own.reduce((code, { from, to }) => code.replace(from, () => to), block.code) };
+    const upgraded = own.reduce((code, { from, to }) => code.replace(from, () => to), block.code);
+    return { ...block, code: upgraded.replaceAll(version, VERSION) };
   });
 }
 
@@ -37,8 +40,7 @@ it.each(BREAKS)('$page: the changelog has the upgrade step for $from', ({ page, 
   expect(readFileSync(join(blocks.ROOT, 'CHANGELOG.md'), 'utf8')).toContain(step);
 });
 
-describePages(
-  process.env['POLYMQ_TEST_PAGES']?.match(/\S+/g) ?? released.manualPages(),
-  RECIPES,
-  upgradedBlocks,
-);
+/** The pages for contributors change the source, and promise nothing to programs. */
+const pages = released.manualPages().filter((page) => !page.startsWith('docs/internals/'));
+
+describePages(process.env['POLYMQ_TEST_PAGES']?.match(/\S+/g) ?? pages, RECIPES, upgradedBlocks);
