@@ -218,7 +218,8 @@ export default defineConfig({
       { name: 'manual:pages', ...real, include: ['test/manual/pages.test.ts'] },
       { name: 'manual:previous', ...real, include: ['test/manual/previous-release.test.ts'] },
       { name: 'faults:failover', ...hosts, include: ['test/cluster-faults/{failover,lease-ends}/*.test.ts'] },
-      { name: 'faults:cluster', ...hosts, include: [HOST_FAULTS], exclude: HEAVY },
+      // They take their number of rounds from the scale, so `test:extended -- seeds` runs them.
+      { name: 'seeds:hosts', ...hosts, include: [HOST_FAULTS], exclude: HEAVY },
       {
         name: 'kubernetes:chart',
         ...hosts,

@@ -36,7 +36,7 @@ export const HEAVY = files([
   'compare/{amqp,kafka}/reference',
   'compare/migration/migration',
   'explorer/{generate/shapes,variations/variations}',
-  'cluster-faults/hosts/host-procedures',
+  'cluster-faults/hosts/{hardware,host-procedures}',
   'deploy/install/{arm64,git,package,windows}',
   'clients/growth-paths.alone',
   'process/connectors/expanding-bodies',
@@ -57,6 +57,9 @@ export const HEAVY = files([
   'system/other-languages/service-bus/*',
   'system/other-languages/stomp/clients',
   'system/cluster/{amqp-nodes,amqp-transfer,cut-off,eventbridge,growth,kafka-transfer,memory-at-rest,node-life,waiting-consumers}',
+  // Faults of real nodes and NATS servers in real time. CI keeps one failover, and simulates the rest.
+  'system/cluster/{amqp-failover,amqp-groups,amqp-outages,controller-failure,kafkajs-retries,term-scoped-leases,wrong-clock}',
+  'system/nats/{engine,failed-server,replicas,stream-leaders}',
   'deploy/files/{image-build,migration-pages,nats-settings,secured}',
   'system/examples/examples',
   'system/kits/{dotnet,kits,spring-boot}',

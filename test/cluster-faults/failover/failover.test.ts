@@ -21,20 +21,19 @@ for (const [protocol, { cases }] of Object.entries(COVERAGE)) {
   sample.push(...lasting.filter(({ isSlow }, i) => isWhole || (i % 2 === 0 && !isSlow)));
 }
 
-const rounds = [
-  ...faults.map((name) => ({
-    name,
-    fault: (FAULTS as Record<string, Fault>)[name]!,
-    cases: sample,
-    leaseMs: LEASE_MS,
-  })),
-  {
+const rounds = faults.map((name) => ({
+  name: name as string,
+  fault: (FAULTS as Record<string, Fault>)[name]!,
+  cases: sample,
+  leaseMs: LEASE_MS,
+}));
+if (isWhole)
+  rounds.push({
     name: 'a pause that outlasts its lease',
     fault: outlastLeases,
     cases: [...titles.keys()].filter(({ beatsDeadline, needsDeadline }) => beatsDeadline ?? needsDeadline),
     leaseMs: ENDING_LEASE_MS,
-  },
-];
+  });
 
 it.each(PROTOCOLS)('$name has a case or a reason for every operation', ({ name, operations }) => {
   const { cases = [], without = {} } = COVERAGE[name] ?? {};

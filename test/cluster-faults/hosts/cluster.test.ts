@@ -5,11 +5,10 @@ import { hostsMissing } from '../../support/deployments/hosts.ts';
 import { runClusterFaults } from './schedule.ts';
 
 const missing = hostsMissing();
-/** Faults of processes, links, hosts and disks. */
-const SAMPLE: readonly Fault[] = ['slow-network+kill-owner', 'power-cut-all'];
-/** A larger scale adds the others. `npm run fault -- cluster` runs all faults and pairs. */
+/** Faults of processes, links, hosts and disks. `npm run fault -- cluster` runs all faults and pairs. */
 const FAULTS: readonly Fault[] = [
-  ...SAMPLE,
+  'slow-network+kill-owner',
+  'power-cut-all',
   'silence-owner-host',
   'freeze-owner',
   'stop-owner+part-owner-from-nats-leader',
@@ -21,9 +20,8 @@ const FAULTS: readonly Fault[] = [
   'cut-nats-follower',
   'deafen-owner',
 ];
-const ROUNDS = Math.max(SAMPLE.length, scaled(FAULTS.length));
-/** Sixteen partitions take longer to rebalance after each fault. */
-const PARTITIONS = ROUNDS > SAMPLE.length ? 16 : 4;
+const ROUNDS = scaled(FAULTS.length);
+const PARTITIONS = 16;
 const SEED = seedOr(1);
 /** Leaves two cores some idle time, so that the faults are the only cause of elections. */
 const BETWEEN_SENDS_MS = 1_500;

@@ -57,9 +57,10 @@ async function run(way: Way, trials: readonly Trial[], deployment: Deployment): 
 }
 
 for (const place of Object.keys(PLACES) as Place[]) {
-  const ways = WAYS.filter((way) => way.place === place && (SCALE >= 1 || !way.isSlow));
+  const ways = WAYS.filter((way) => way.place === place);
   const isCluster = place === 'a cluster' || place === 'one partition';
-  if (ways.length === 0) continue;
+  // A cluster has no test clock, so its leases take real time.
+  if (isCluster && SCALE < 1) continue;
 
   describe.skipIf(isCluster && clusterMissing !== undefined)(`in ${place}`, () => {
     let deployment: Deployment;

@@ -38,8 +38,6 @@ export interface Way {
   readonly appliesTo?: (limit: Limit) => boolean;
   /** It fails the deliveries before the one that it ends by itself. */
   readonly failsEarlier?: true;
-  /** CI leaves it out. */
-  readonly isSlow?: boolean;
   end(scene: Scene): Promise<void>;
 }
 
@@ -155,7 +153,6 @@ export const WAYS: readonly Way[] = [
       cause: 'failed',
       name: 'a failure',
       place,
-      isSlow: place === 'a cluster',
       effect: 'counts',
       end: holding((one) => one.fail()),
     },
@@ -163,7 +160,6 @@ export const WAYS: readonly Way[] = [
       cause: 'expired',
       name: 'a deadline',
       place,
-      isSlow: place === 'a cluster',
       effect: 'counts',
       appliesTo: hasDeadline,
       end: holding(() => undefined),
@@ -172,7 +168,6 @@ export const WAYS: readonly Way[] = [
       cause: 'disconnected',
       name: 'a lost connection',
       place,
-      isSlow: place === 'a cluster',
       effect: 'counts',
       appliesTo: ({ leaseEndsWith }) => leaseEndsWith !== 'deadline',
       end: holding((one) => one.cut()),
@@ -271,10 +266,9 @@ export const WAYS: readonly Way[] = [
   },
   ...(['a cluster', 'one partition'] as const).flatMap((place): Way[] => {
     const common = { cause: 'interrupted', place, effect: 'does not count' } as const;
-    const slow = { ...common, isSlow: true } as const;
     return [
       {
-        ...(place === 'a cluster' ? common : slow),
+        ...common,
         name: 'a delivery to a node that has crashed',
         // A session has one receiver at a time.
         appliesTo: ({ name }) => name !== 'Service Bus session',
@@ -282,16 +276,16 @@ export const WAYS: readonly Way[] = [
         end: crashWhileWaiting(undefined),
       },
       {
-        ...slow,
+        ...common,
         name: 'a deadline that passes before the crash is noticed',
         appliesTo: ({ connector }) => connector === 'aws',
         failsEarlier: true,
         end: crashWhileWaiting(1_000),
       },
-      { ...slow, name: "a stop of the holder's node", end: endHoldersNode('edge', 'SIGTERM') },
-      { ...slow, name: "a crash of the holder's node", end: endHoldersNode('edge', 'SIGKILL') },
+      { ...common, name: "a stop of the holder's node", end: endHoldersNode('edge', 'SIGTERM') },
+      { ...common, name: "a crash of the holder's node", end: endHoldersNode('edge', 'SIGKILL') },
       {
-        ...slow,
+        ...common,
         name: "a crash of the leader, which is the holder's node",
         end: endHoldersNode('leader', 'SIGKILL'),
       },
