@@ -1,4 +1,4 @@
-// The examples of the previous release's manual that need an upgrade step. Empty the list after a release.
+// The examples of the previous release's manual that need an upgrade step. Empty the lists after a release.
 
 export interface Break {
   readonly page: string;
@@ -11,3 +11,6 @@ export interface Break {
 }
 
 export const BREAKS: readonly Break[] = [];
+
+/** The beginnings of the warnings that the previous release gave for its examples, and this one has no reason for. */
+export const ENDED_WARNINGS: readonly string[] = ['Some ports ask for a login'];

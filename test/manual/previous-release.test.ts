@@ -7,7 +7,7 @@ import { expect, it } from 'vitest';
 import { RELEASE } from '../../scripts/build-release.ts';
 import { VERSION } from '../../src/app/version.ts';
 import * as blocks from './blocks.ts';
-import { BREAKS } from './breaks.ts';
+import { BREAKS, ENDED_WARNINGS } from './breaks.ts';
 import type * as recipes from './recipes/index.ts';
 import { describePages } from './runner.ts';
 
@@ -25,6 +25,8 @@ execFileSync('tar', ['xf', 'pages.tar'], { cwd: folder });
 const { version } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')) as { version: string };
 const released = (await import(join(folder, 'test/manual/blocks.ts'))) as typeof blocks;
 const { RECIPES } = (await import(join(folder, 'test/manual/recipes/index.ts'))) as typeof recipes;
+for (const step of Object.values(RECIPES).flatMap((recipe) => Object.values(recipe.blocks ?? {})))
+  if (ENDED_WARNINGS.some((text) => step.warns?.startsWith(text))) Object.assign(step, { warns: undefined });
 
 /** The blocks of a page after the upgrade steps, with this release's packages in place of the previous ones. */
 function upgradedBlocks(page: string): blocks.Block[] {
