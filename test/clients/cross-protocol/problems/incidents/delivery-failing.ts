@@ -24,7 +24,7 @@ export const WITH_TARGETS: ConfigOverrides = {
     { queue: 'triggered', url: FUNCTIONS.triggered.url },
     { queue: 'undeployed', function: 'undeployed' },
   ],
-  connectors: { aws: { webhookAllow: '127.0.0.1' }, gcp: { pushAllow: '127.0.0.1' } },
+  connectors: { aws: { webhookAllow: '127.0.0.1' }, pubSub: { pushAllow: '127.0.0.1' } },
 };
 
 function failing(name: string, { status }: Target, kind: string, more: object = {}): object {
