@@ -35,8 +35,7 @@ function add(group: Group, [name = '', ...below]: readonly string[], type: strin
     group.set(name, type);
     return;
   }
-  if (!group.has(name)) group.set(name, new Map());
-  add(group.get(name) as Group, below, type);
+  add(group.getOrInsertComputed(name, () => new Map()) as Group, below, type);
 }
 
 function groupType(group: Group): string {

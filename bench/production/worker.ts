@@ -83,8 +83,7 @@ const STEPS: { readonly [Name in keyof Answers]: (step: Step, fleet: Fleet) => P
 
 for await (const line of createInterface(process.stdin)) {
   const step = JSON.parse(line) as Step;
-  const fleet = fleets.get(step.port) ?? new Fleet(DRAIN_SECONDS_MAX);
-  fleets.set(step.port, fleet);
+  const fleet = fleets.getOrInsertComputed(step.port, () => new Fleet(DRAIN_SECONDS_MAX));
   const answer = await STEPS[step.name](step, fleet).catch((error: unknown) => {
     fleet.abandon();
     return { failure: error instanceof Error ? error.message : String(error) };

@@ -35,8 +35,7 @@ export function embeddedBroker(
   const platforms: Record<string, object> = {};
   for (const runtime of runtimes) {
     const files = runtimeEntries(runtime);
-    const bytes = zipped.get(runtime) ?? zip(files, compression);
-    zipped.set(runtime, bytes);
+    const bytes = zipped.getOrInsertComputed(runtime, () => zip(files, compression));
     entries.push({ name: `${prefix}node-${runtime.platform}.zip`, bytes });
     // Two builds of one version must not share a folder in the cache.
     const digest = createHash('sha256').update(broker).update(bytes).digest('hex').slice(0, 12);

@@ -25,9 +25,9 @@ export class HolderChecks {
 
   /** Never rejects. */
   causeOfExpiry(node: string): ReturnType<LeaseHolder['causeOfExpiry']> {
-    const asking = this.#asking.get(node) ?? this.#ask(node).finally(() => this.#asking.delete(node));
-    this.#asking.set(node, asking);
-    return asking;
+    return this.#asking.getOrInsertComputed(node, () =>
+      this.#ask(node).finally(() => this.#asking.delete(node)),
+    );
   }
 
   async #ask(id: string): Promise<PlainCause> {

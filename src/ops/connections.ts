@@ -94,7 +94,7 @@ export class Connections {
       lists.push(receiversOf(this.#broker, channel as ChannelName).catch(() => undefined));
     }
     for (const { connection, ...receiver } of (await Promise.all(lists)).flatMap((list) => list ?? []))
-      byId.set(connection?.id, [...(byId.get(connection?.id) ?? []), receiver]);
+      byId.getOrInsert(connection?.id, []).push(receiver);
     return connections.map((one) => ({ ...one, receivers: byId.get(one.id) }));
   }
 

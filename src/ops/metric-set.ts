@@ -76,8 +76,7 @@ function neverFalling(read: () => readonly MetricSample[]): () => MetricSample[]
   return () => {
     const rows = read().map((sample) => {
       const key = JSON.stringify([sample.suffix, sample.labels]);
-      const state = series.get(key) ?? { last: 0, offset: 0 };
-      series.set(key, state);
+      const state = series.getOrInsertComputed(key, () => ({ last: 0, offset: 0 }));
       return { sample, state };
     });
     const hasFallen = rows.some(({ sample, state }) => sample.value < state.last);

@@ -58,9 +58,7 @@ export class ConnectorCredentials implements CredentialLists {
   }
 
   listOf({ name, login }: Descriptor): CredentialList {
-    const list = this.#lists.get(name) ?? new CredentialList(login?.listed(this.#config) ?? []);
-    this.#lists.set(name, list);
-    return list;
+    return this.#lists.getOrInsertComputed(name, () => new CredentialList(login?.listed(this.#config) ?? []));
   }
 
   /** Takes the lists of a reloaded configuration, and returns the changes for the audit log. */

@@ -63,9 +63,9 @@ const described = new WeakMap<Config, readonly ListenerDescription[]>();
 /** Where clients reach the bound listeners that have an advertised address, by name. Of two with one name, the later counts. */
 export function advertisedEndpoints(config: Config, bound: readonly Address[]): Record<string, Endpoint> {
   const endpoints: Record<string, Endpoint> = {};
-  const listeners =
-    described.get(config) ?? enabledConnectors(config).flatMap((one) => one.listeners(config));
-  described.set(config, listeners);
+  const listeners = described.getOrInsertComputed(config, () =>
+    enabledConnectors(config).flatMap((one) => one.listeners(config)),
+  );
   for (const { name, advertised } of listeners) {
     const address = bound.findLast((one) => one.name === name);
     if (advertised !== undefined && address !== undefined)

@@ -46,7 +46,7 @@ export async function findProblems(parts: RehearsalParts): Promise<Findings> {
       await step.apply();
     } catch (error) {
       // Some declarations have two steps, and the second fails because the first did.
-      if (!problems.has(step.place)) problems.set(step.place, `${step.place}: ${describeError(error)}`);
+      problems.getOrInsertComputed(step.place, () => `${step.place}: ${describeError(error)}`);
     }
   };
   await rehearse(parts, async (steps) => {

@@ -168,9 +168,7 @@ class Compiler {
 
   #setIndex({ source, flags }: Extract<Node, { kind: 'set' }>): number {
     const key = `${flags} ${source}`;
-    const index = this.#setIndexes.get(key) ?? this.#sets.push(new CharSet(source, flags)) - 1;
-    this.#setIndexes.set(key, index);
-    return index;
+    return this.#setIndexes.getOrInsertComputed(key, () => this.#sets.push(new CharSet(source, flags)) - 1);
   }
 
   #reference({ group, ignoreCase }: Extract<Node, { kind: 'reference' }>, direction: number): void {

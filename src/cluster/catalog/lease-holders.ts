@@ -129,9 +129,7 @@ export class LeaseHolders {
   }
 
   #add(lease: CatalogLeaseId, applied: number): Holder {
-    const holder = this.#holders.get(keyOf(lease)) ?? { lease, applied };
-    this.#holders.set(keyOf(lease), holder);
-    return holder;
+    return this.#holders.getOrInsertComputed(keyOf(lease), () => ({ lease, applied }));
   }
 
   #remove({ lease }: Holder): void {

@@ -114,8 +114,7 @@ export class Counts {
         const record = access.catalog.find(kind, name);
         const own = ledPartitionOf(kind, name);
         if (record === undefined || (own?.leadership.held === true && !own.awaitsConsumers(name))) continue;
-        const some = found.get(record.partition) ?? new Set();
-        found.set(record.partition, some.add(access.catalog.resolve(name)));
+        found.getOrInsertComputed(record.partition, () => new Set()).add(access.catalog.resolve(name));
       }
     }
     return found;

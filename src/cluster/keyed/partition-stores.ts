@@ -32,8 +32,7 @@ export class PartitionStores implements PartitionRecords {
   storeOf(partition: number): PartitionStore | undefined {
     const opened = this.#parts.own.get(partition);
     if (opened === undefined) return undefined;
-    if (!this.#stores.has(opened)) this.#stores.set(opened, this.#createStore(opened));
-    return this.#stores.get(opened);
+    return this.#stores.getOrInsertComputed(opened, () => this.#createStore(opened));
   }
 
   keep(state: KeyedState): () => void {

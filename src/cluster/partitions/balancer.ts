@@ -200,13 +200,12 @@ export class Balancer {
     for (const [id, { owns }] of reports) {
       for (const { partition, isLarge } of owns) {
         if (!isLarge || id === self) continue;
-        const leaders =
-          plan.without.get(id) ??
+        const leaders = plan.without.getOrInsertComputed(id, () =>
           assign(
             plan.takers.filter((taker) => taker.id !== id),
             plan.present,
-          );
-        plan.without.set(id, leaders);
+          ),
+        );
         if (leaders.get(partition) === self) inherited.add(partition);
       }
     }

@@ -57,9 +57,10 @@ const parsed = new WeakMap<MemberAbout, Report>();
 export function reportOf({ about }: Member): Report {
   const text = about?.['partitions'];
   if (about === undefined || typeof text !== 'string') return NOTHING;
-  const report = parsed.get(about) ?? { ...NOTHING, ...(JSON.parse(text) as Partial<Report>) };
-  parsed.set(about, report);
-  return report;
+  return parsed.getOrInsertComputed(about, () => ({
+    ...NOTHING,
+    ...(JSON.parse(text) as Partial<Report>),
+  }));
 }
 
 /** Reports the partitions that this node cannot open because their data is lost. */

@@ -82,8 +82,7 @@ function partitionsOf(whole: PartitionState, count: number, targetOf: TargetOf):
   const partitions = new Map<Channel, number>();
   for (const channel of channels) {
     const group = groups.of(channel);
-    const partition = ofGroups.get(group) ?? sizes.indexOf(Math.min(...sizes));
-    ofGroups.set(group, partition);
+    const partition = ofGroups.getOrInsertComputed(group, () => sizes.indexOf(Math.min(...sizes)));
     sizes[partition] = (sizes[partition] as number) + 1;
     partitions.set(channel, partition);
   }

@@ -39,8 +39,7 @@ export class Duplicates {
     if (reasons.size === 0) return grant(slots, content);
     const { reports, returns } = this.#parts;
     const { request, bodies } = content;
-    const extra = this.#extra.get(groupedQueue) ?? new LinkedMap<string, FaultSubject>();
-    this.#extra.set(groupedQueue, extra);
+    const extra = this.#extra.getOrInsertComputed(groupedQueue, () => new LinkedMap<string, FaultSubject>());
     const deliveries = slots.flatMap((slot, i) => {
       const reason = reasons.get(slot);
       const one = { ...content, bodies: bodies.slice(i, i + 1) };

@@ -292,9 +292,7 @@ export class LiveRouter implements SubscriberHost<Message> {
 }
 
 function groupsFor(remote: GroupsByMember, member: string): GroupKey[] {
-  let groups = remote.get(member);
-  if (groups === undefined) remote.set(member, (groups = []));
-  return groups;
+  return remote.getOrInsert(member, []);
 }
 
 /** The kind is the first token, so each kind has its own subtree. */

@@ -56,9 +56,7 @@ export class SubjectTrie<T> {
 
 function childOf<T>(node: Node<T>, token: string): Node<T> {
   const children = (node.children ??= new Map<string, Node<T>>());
-  let child = children.get(token);
-  if (child === undefined) children.set(token, (child = new Node()));
-  return child;
+  return children.getOrInsertComputed(token, () => new Node());
 }
 
 function remove<T>(node: Node<T>, tokens: readonly string[], at: number, value: T): void {

@@ -39,8 +39,7 @@ export async function retryOnConflict<T>(
   } catch (error) {
     const entry = contendedEntry(error);
     if (entry === undefined) throw error;
-    const waiting = lastRetries.get(registry) ?? new Map<string, Promise<unknown>>();
-    lastRetries.set(registry, waiting);
+    const waiting = lastRetries.getOrInsertComputed(registry, () => new Map<string, Promise<unknown>>());
     const run = (): Promise<T> => retry(update);
     const result = waiting.get(entry)?.then(run, run) ?? run();
     waiting.set(entry, result);

@@ -15,9 +15,8 @@ export class GroupedKeys {
     this.remove(entry.key);
     const group = this.#index.groupOf(entry);
     if (group === undefined) return;
-    const keys = this.#groups.get(group) ?? new SortedKeys();
+    const keys = this.#groups.getOrInsertComputed(group, () => new SortedKeys());
     keys.add(entry.key);
-    this.#groups.set(group, keys);
     this.#groupOfKey.set(entry.key, group);
   }
 

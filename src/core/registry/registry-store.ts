@@ -65,19 +65,14 @@ export class RegistryStore implements RegistryView {
   }
 
   watch(kind: string, seen: Seen): () => void {
-    let watchers = this.#watchers.get(kind);
-    if (watchers === undefined) {
-      watchers = new Set();
-      this.#watchers.set(kind, watchers);
-    }
+    const watchers = this.#watchers.getOrInsertComputed(kind, () => new Set());
     watchers.add(seen);
     return () => void watchers.delete(seen);
   }
 
   /** `size`: characters of its value as JSON. */
   put(entry: RegistryEntry, size: number): void {
-    let kind = this.#kinds.get(entry.kind);
-    if (kind === undefined) this.#kinds.set(entry.kind, (kind = new Kind()));
+    const kind = this.#kinds.getOrInsertComputed(entry.kind, () => new Kind());
     this.#forget(kind.entries.get(entry.key));
     this.#sizes.set(entry, size);
     this.#bytes += size;

@@ -109,8 +109,7 @@ export class StrictMode {
 
   #warn(row: StrictPoint, resource: string, problem: string): string {
     const { name: point, rule } = row;
-    const byResource = this.#hits.get(point) ?? new Map<string, StrictHit>();
-    this.#hits.set(point, byResource);
+    const byResource = this.#hits.getOrInsertComputed(point, () => new Map<string, StrictHit>());
     const name = cut(resource);
     const key = byResource.has(name) || byResource.size < STRICT_LIMITS.resourcesMax ? name : OTHER_RESOURCES;
     const earlier = byResource.get(key) ?? { point, rule, resource: key, problem: cut(problem), count: 0 };

@@ -30,7 +30,7 @@ export function configurationPage(settings: readonly Setting[]): string {
   const groups = new Map<string, Setting[]>();
   for (const setting of settings) {
     const name = setting.path.slice(0, -1).join('.');
-    groups.set(name, [...(groups.get(name) ?? []), setting]);
+    groups.getOrInsert(name, []).push(setting);
   }
   const sections = [...groups].map(
     ([name, members]) => `## ${name === '' ? 'General' : `\`${name}\``}\n\n${members.map(entry).join('\n')}`,

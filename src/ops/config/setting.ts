@@ -56,9 +56,9 @@ const settingsBySchema = new WeakMap<Group, readonly Setting[]>();
 
 /** All settings of a schema of nested objects, in the order they are written. */
 export function settingsOf(schema: Group): readonly Setting[] {
-  const settings = settingsBySchema.get(schema) ?? leavesOf(schema.entries, [], { also: [], mistaken: [] });
-  settingsBySchema.set(schema, settings);
-  return settings;
+  return settingsBySchema.getOrInsertComputed(schema, () =>
+    leavesOf(schema.entries, [], { also: [], mistaken: [] }),
+  );
 }
 
 /** A setting's default as it would be written, '' when there is none. */

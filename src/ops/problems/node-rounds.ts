@@ -45,9 +45,7 @@ export class NodeRounds implements Rounds {
       for (const { place, facts } of judge.judge(moment)) {
         const { subject, source } = locate(place);
         const key = `${subject} ${source.channel}`;
-        const others = byPlace.get(key) ?? [];
-        others.push({ code, subject, source, facts });
-        byPlace.set(key, others);
+        byPlace.getOrInsert(key, []).push({ code, subject, source, facts });
       }
     return { findings: [...byPlace.values()].flatMap(worstOf), resting: [] };
   }

@@ -52,8 +52,7 @@ export class SubscriberRounds implements Rounds {
         lag: Math.max(log.lastSequence + 1 - nextSequence, 0),
         nextRecord: async () => (await partition.readLog({ channel, fromSequence: nextSequence, max: 1 }))[0],
       };
-      const judges = this.#judges.get(identity) ?? newJudges();
-      this.#judges.set(identity, judges);
+      const judges = this.#judges.getOrInsertComputed(identity, newJudges);
       for (const [code, judge] of judges) {
         const facts = await judge.judge(moment);
         if (facts !== undefined) findings.push({ code, subject: logKey(source.channel), source, facts });

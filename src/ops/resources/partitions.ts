@@ -98,10 +98,7 @@ function memberJson(
   isShown: (partition: TopicPartition) => boolean,
 ): NonNullable<Detail['members']>[number] {
   const byTopic = new Map<string, number[]>();
-  for (const { id, partition } of assignment.filter(isShown)) {
-    if (!byTopic.has(id)) byTopic.set(id, []);
-    byTopic.get(id)?.push(partition);
-  }
+  for (const { id, partition } of assignment.filter(isShown)) byTopic.getOrInsert(id, []).push(partition);
   const sorted = [...byTopic].map(([topic, partitions]) => ({
     topic,
     partitions: partitions.sort((a, b) => a - b),

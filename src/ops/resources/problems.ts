@@ -65,9 +65,7 @@ export class Problems {
     const problems = new Problems(view, found);
     await inSlices(found.findings, (finding) => {
       const subject = finding.subject === CHANNEL_KEY ? subjectOfSource(view, finding) : finding.subject;
-      const others = problems.#findings.get(subject) ?? [];
-      others.push(finding);
-      problems.#findings.set(subject, others);
+      problems.#findings.getOrInsert(subject, []).push(finding);
     });
     await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
     const keys: string[] = [];

@@ -172,7 +172,7 @@ async function neighbourhood(seeds: readonly GraphNode[], depth: number): Promis
     }
   }
   await inSlices(steps(), ([node, distance]) => {
-    if (!distances.has(node)) distances.set(node, distance);
+    distances.getOrInsert(node, distance);
   });
   return { nodes: [...distances.keys()], total: distances.size };
 }

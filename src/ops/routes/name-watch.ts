@@ -35,8 +35,7 @@ export class NameWatch {
       const listeners = this.#listeners.get(name);
       if (listeners?.delete(listener) === true && listeners.size === 0) this.#listeners.delete(name);
     }
-    for (const name of names)
-      this.#listeners.set(name, (this.#listeners.get(name) ?? new Set()).add(listener));
+    for (const name of names) this.#listeners.getOrInsertComputed(name, () => new Set()).add(listener);
     if (names.length === 0) this.#names.delete(listener);
     else this.#names.set(listener, names);
   }

@@ -29,7 +29,7 @@ export class Readers {
     for (const one of [before, after])
       if (one?.isQueue === true) for (const rival of this.#bySource.get(one.key) ?? []) void rival.follow();
     if (after === undefined) return;
-    this.#bySource.set(after.key, (this.#bySource.get(after.key) ?? new Set()).add(reader));
+    this.#bySource.getOrInsertComputed(after.key, () => new Set()).add(reader);
     this.#sources.set(reader, after);
   }
 

@@ -201,7 +201,7 @@ export class ChannelMap {
   #allow(channel: string, events: readonly MessageEventKind[]): void {
     const real = this.#sources.broker.baseOf(channel as ChannelName);
     for (const event of events) connect(this.#events, real, event);
-    if (!this.#events.has(real)) this.#events.set(real, new Set());
+    this.#events.getOrInsertComputed(real, () => new Set());
   }
 
   #allowFaults(channel: ChannelName, targets: readonly FaultTarget[]): void {
@@ -243,7 +243,7 @@ export class ChannelMap {
 }
 
 function connect<T>(edges: Map<string, Set<T>>, from: string, to: T): void {
-  edges.set(from, (edges.get(from) ?? new Set<T>()).add(to));
+  edges.getOrInsertComputed(from, () => new Set<T>()).add(to);
 }
 
 function eventsAt(

@@ -135,9 +135,7 @@ function nameKey({ kind, id }: Key): string {
 async function readFeeders(manager: ResourceManager): Promise<ReadonlyMap<string, readonly Key[]>> {
   const feeders = new Map<string, Key[]>();
   const connect = (from: Key, to: Key): void => {
-    const known = feeders.get(nameKey(to));
-    if (known === undefined) feeders.set(nameKey(to), [from]);
-    else known.push(from);
+    feeders.getOrInsert(nameKey(to), []).push(from);
   };
   for (const kind of manager.kinds)
     await inSlices([...manager.collection(kind).list('')], (resource) => {

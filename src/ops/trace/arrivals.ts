@@ -253,7 +253,6 @@ function preferring(stops: readonly Stop[], test: (stop: Stop) => boolean): read
 
 /** Returns the item that had to make room, if any. */
 function append<T>(lists: Map<string, T[]>, id: string, item: T): T | undefined {
-  const list = lists.get(id) ?? [];
-  lists.set(id, list);
+  const list = lists.getOrInsert(id, []);
   return list.push(item) > SHARED_ID_MAX ? list.shift() : undefined;
 }

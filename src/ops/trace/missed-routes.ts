@@ -43,7 +43,7 @@ export function selectWithMisses(
     if (routes === undefined && compared < COMPARED_MAX) {
       compared += PUBLISH_COST + missed.size;
       routes = missed.read(key, isMatch ? undefined : isTarget);
-      known.set(missed, (known.get(missed) ?? new Map<string, readonly MissedRoute[]>()).set(key, routes));
+      known.getOrInsertComputed(missed, () => new Map<string, readonly MissedRoute[]>()).set(key, routes);
     }
     return routes ?? [];
   };

@@ -27,7 +27,7 @@ export function withRouteWaits(
     const { from, to } = route.record.definition;
     if (!sees(from) || !sees(to)) continue;
     for (const channel of route.channels.map((one) => client.broker.baseOf(one)))
-      byChannel.set(channel, [...(byChannel.get(channel) ?? []), route]);
+      byChannel.getOrInsert(channel, []).push(route);
   }
   const { waits, routed } = waitsInLogs(events, byChannel, client);
   const corrected = waiting.flatMap((wait): CopyWaiting[] => {

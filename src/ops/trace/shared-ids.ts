@@ -59,9 +59,7 @@ class Sends {
     const isNumbered = publication !== undefined && ['published', 'dropped'].includes(event.event);
     if (!isNumbered || !this.#byPlace.has(place)) this.#byPlace.set(place, send);
     if (target === undefined || !['dead-lettered', 'moved'].includes(event.event)) return;
-    const underway = this.#underway.get(`${resource} ${target}`) ?? [];
-    this.#underway.set(`${resource} ${target}`, underway);
-    underway.push(send);
+    this.#underway.getOrInsert(`${resource} ${target}`, []).push(send);
   }
 
   /** A refusal and a publish with the same body are one message, which a full queue has refused or which was stored later. */

@@ -60,8 +60,8 @@ export class RequestNodes {
     });
     if (sender === undefined) return;
     const entry = { link, sender };
-    const links = this.#replyLinks.get(node) ?? new Set();
-    this.#replyLinks.set(node, links.add(entry));
+    const links = this.#replyLinks.getOrInsertComputed(node, () => new Set());
+    links.add(entry);
     link.onEnd(() => {
       links.delete(entry);
       if (links.size === 0) this.#replyLinks.delete(node);

@@ -76,7 +76,7 @@ function likeliestCauses(newestFirst: readonly Problem[]): readonly Problem[] {
   const byKind = new Map<string, Problem>();
   for (const problem of unexpected.length > 0 ? unexpected : newestFirst) {
     const kind = `${problem.outcome.state} ${problem.outcome.resource}`;
-    if (!byKind.has(kind)) byKind.set(kind, problem);
+    byKind.getOrInsert(kind, problem);
   }
   return [...byKind.values()].slice(0, MESSAGES_MAX);
 }

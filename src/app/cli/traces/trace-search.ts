@@ -89,7 +89,6 @@ export async function printFound(
   else terminal.out(`${tableOf(messages)}\nShow one of them with \`polymq trace ID\`.\n`);
 }
 
-/** Undefined, or without `messages`, if the broker is too old to search. */
 function search(
   api: ApiClient,
   text: string | undefined,

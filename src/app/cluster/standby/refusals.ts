@@ -66,8 +66,7 @@ export class Refusals {
   }
 
   #refuseRequests(socket: Socket, answer: HttpAnswer): void {
-    const server = this.#servers.get(answer) ?? unavailableServer(answer);
-    this.#servers.set(answer, server);
+    const server = this.#servers.getOrInsertComputed(answer, () => unavailableServer(answer));
     server.emit('connection', socket);
   }
 

@@ -65,15 +65,13 @@ export class BodyArguments implements Arguments {
   blocks(name: string): readonly BodyArguments[] | undefined {
     const written = this.#body.blocks.filter((block) => nameOf(block) === name);
     if (written.length === 0) return undefined;
-    const blocks =
-      this.#blocks.get(name) ??
+    return this.#blocks.getOrInsertComputed(name, () =>
       written.flatMap((block) =>
         block.type === 'dynamic'
           ? this.#expand(block)
           : [new BodyArguments(block, this.#scope, this.#evaluator, block.labels[0])],
-      );
-    this.#blocks.set(name, blocks);
-    return blocks;
+      ),
+    );
   }
 
   #expand(dynamic: Block): BodyArguments[] {

@@ -55,8 +55,9 @@ export class ModuleSources {
       notKnown(
         `the remote module ${shown} is not followed. Run \`terraform init\` or \`terraform get\` first, which downloads it`,
       );
-    const definitions = this.#read.get(name) ?? definitionsOf([this.#evaluator.syntax.body(name, text)]);
-    this.#read.set(name, definitions);
+    const definitions = this.#read.getOrInsertComputed(name, () =>
+      definitionsOf([this.#evaluator.syntax.body(name, text)]),
+    );
     const standInVariables = new Set(text.match(/(?<=\bvar\.|variable ")\w+/g));
     return { key, path: '.', ...placedAt(definitions, call), standInVariables };
   }

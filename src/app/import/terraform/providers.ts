@@ -55,8 +55,7 @@ export function noteOthers(
 ): void {
   const byType = new Map<string, { prefix: string; addresses: Set<string> }>();
   for (const [type, prefix, address] of others) {
-    const group = byType.get(type) ?? { prefix, addresses: new Set() };
-    byType.set(type, group);
+    const group = byType.getOrInsertComputed(type, () => ({ prefix, addresses: new Set() }));
     group.addresses.add(address.replace(/\[("[^"]*"|\d+)\]/g, ''));
   }
   const unrelated = [...byType].flatMap(([type, { prefix, addresses }]) => {

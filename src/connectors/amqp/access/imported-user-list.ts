@@ -17,8 +17,7 @@ export function importedUserList(broker: Broker): ImportedUserList {
       "is a RabbitMQ user. Change it in RabbitMQ's management API on this broker, or replace it with `polymq users add`",
     list() {
       const vhosts = new Map<string, string[]>();
-      for (const { user, vhost } of local.permissions)
-        vhosts.set(user, [...(vhosts.get(user) ?? []), `'${vhost}'`]);
+      for (const { user, vhost } of local.permissions) vhosts.getOrInsert(user, []).push(`'${vhost}'`);
       return local.users
         .filter(({ imported }) => imported === 'secured')
         .map(({ name, passwordHash, tags }) => ({

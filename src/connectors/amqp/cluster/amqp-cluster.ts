@@ -246,8 +246,7 @@ export class AmqpCluster {
   #placeOfShovel(record: ShovelRecord): RoutingTarget | undefined {
     const controller = this.#membership.isLeading ? ON_CONTROLLER : undefined;
     if (!this.servesHere) return controller;
-    const plan = this.#plans.get(record) ?? planOf(record.value);
-    this.#plans.set(record, plan);
+    const plan = this.#plans.getOrInsertComputed(record, () => planOf(record.value));
     const [uri] = plan.source.uris;
     const isLocal = uri.remote === undefined && plan.deleteAfter === 'never';
     const queue = isLocal

@@ -110,8 +110,7 @@ export class Membership {
       return false;
     }
     const now = nodes.peers.monotonicMs();
-    const since = this.#silentSince.get(node) ?? now;
-    this.#silentSince.set(node, since);
+    const since = this.#silentSince.getOrInsert(node, now);
     NODE_CALLS.ask(nodes.peers, node, ['ping', null]).then(
       () => this.#silentSince.delete(node),
       () => undefined,

@@ -24,9 +24,7 @@ export class Cycles {
   readonly #readers = new Map<string, Set<ShovelPlan>>();
 
   static of(topology: Topology): Cycles {
-    const cycles = byTopology.get(topology) ?? new Cycles(topology);
-    byTopology.set(topology, cycles);
-    return cycles;
+    return byTopology.getOrInsertComputed(topology, () => new Cycles(topology));
   }
 
   private constructor(topology: Topology) {
@@ -40,8 +38,8 @@ export class Cycles {
     const { exchange, key = '' } = plan.source;
     const place =
       uri.remote && exchange !== undefined ? placeOf(uri, exchange, key) : placeOf(uri, '', queue);
-    const readers = this.#readers.get(place) ?? new Set();
-    this.#readers.set(place, readers.add(plan));
+    const readers = this.#readers.getOrInsertComputed(place, () => new Set());
+    readers.add(plan);
     return () => {
       if (readers.delete(plan) && readers.size === 0) this.#readers.delete(place);
     };
@@ -55,7 +53,7 @@ export class Cycles {
       for (const place of this.#placesReached(plan.destination.uris[0], message)) {
         for (const reader of this.#readers.get(place) ?? []) {
           if (reader === start) return true;
-          if (!reached.has(reader)) reached.set(reader, message);
+          reached.getOrInsert(reader, message);
         }
       }
     }

@@ -191,8 +191,7 @@ export class RemoteSession implements ShovelSession {
   async #isKeptForLater({ exchange, properties }: ShovelMessage): Promise<boolean> {
     if (exchange === '' || exchange.startsWith('amq.') || this.#isPolymq) return false;
     if ((readPublishProperties(properties).policy?.delayMs ?? 0) === 0) return false;
-    const asking = this.#delaying.get(exchange) ?? this.#mayDelay(exchange);
-    this.#delaying.set(exchange, asking);
+    const asking = this.#delaying.getOrInsertComputed(exchange, () => this.#mayDelay(exchange));
     if (!(await asking)) this.#delaying.delete(exchange);
     return asking;
   }

@@ -14,11 +14,8 @@ export class HeadersIndex {
   readonly #buckets = new Map<string, Set<Binding>>();
 
   add(binding: Binding): void {
-    for (const key of this.#keysOf(binding)) {
-      const bucket = this.#buckets.get(key);
-      if (bucket === undefined) this.#buckets.set(key, new Set([binding]));
-      else bucket.add(binding);
-    }
+    for (const key of this.#keysOf(binding))
+      this.#buckets.getOrInsertComputed(key, () => new Set()).add(binding);
   }
 
   #keysOf(binding: Binding): readonly string[] {

@@ -107,8 +107,9 @@ export class PolicySet {
   /** All policies of a side share one step budget for the name. A policy that is not decided within it does not apply. */
   #strongest(side: PolicySide, name: string, isFor: (policy: Policy) => boolean): Policy | undefined {
     if (this.#sides[side].size === 0) return undefined;
-    const ranked = this.#ranked.get(side) ?? [...this.#sides[side].values()].sort(strongestFirst);
-    this.#ranked.set(side, ranked);
+    const ranked = this.#ranked.getOrInsertComputed(side, () =>
+      [...this.#sides[side].values()].sort(strongestFirst),
+    );
     const budget = new StepBudget(REGEX_LIMITS.matchSteps);
     return ranked.find((one) => budget.left > 0 && isFor(one.policy) && matches(one, name, budget))?.policy;
   }

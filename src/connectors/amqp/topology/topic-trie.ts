@@ -42,9 +42,7 @@ export class TopicTrie {
   add(binding: Binding): void {
     let node = this.#root;
     for (const word of patternOf(binding)) {
-      let child = node.children.get(word);
-      if (child === undefined) node.children.set(word, (child = new Node()));
-      node = child;
+      node = node.children.getOrInsertComputed(word, () => new Node());
     }
     node.bindings.add(binding);
   }
@@ -107,16 +105,14 @@ function matchLongKey(root: Node, words: readonly string[]): readonly Binding[] 
   const all = 2n * end - 1n;
   const masks = new Map([['*', end - 1n]]);
   const positionsOf = (word: string): bigint => {
-    const mask =
-      masks.get(word) ??
+    return masks.getOrInsertComputed(word, () =>
       BigInt(
         `0b${words
           .map((one) => Number(one === word))
           .reverse()
           .join('')}`,
-      );
-    masks.set(word, mask);
-    return mask;
+      ),
+    );
   };
   const candidates = new Set([...words, '*', '#']);
   const found: Binding[] = [];

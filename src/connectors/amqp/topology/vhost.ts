@@ -227,9 +227,7 @@ export class Vhost {
     if (table === undefined) this.#sources.set(binding.source, (table = new BindingTable()));
     table.add(binding);
     const destination = destinationKey(binding.destination);
-    const incoming = this.#incoming.get(destination);
-    if (incoming === undefined) this.#incoming.set(destination, new Set([binding]));
-    else incoming.add(binding);
+    this.#incoming.getOrInsertComputed(destination, () => new Set()).add(binding);
     this.version++;
   }
 

@@ -69,8 +69,10 @@ class HeldDeliveries {
       },
     });
     if (!isHeld) return false;
-    const held = this.#targets.get(key) ?? { arn: target.Arn, leases: new Map<number, LeaseToken>() };
-    this.#targets.set(key, held);
+    const held = this.#targets.getOrInsertComputed(key, () => ({
+      arn: target.Arn,
+      leases: new Map<number, LeaseToken>(),
+    }));
     held.leases.set(sequence, { channel, sequence, attempt });
     this.#unwatch ??= [RULE_KIND, SCHEDULE_KIND, DESTINATION_KIND].map((kind) =>
       broker.registry.watch(kind, () => this.#check()),

@@ -175,9 +175,7 @@ export class Intrinsics {
 
   condition(written: unknown): boolean {
     const name = this.text(written);
-    const result = this.#conditions.get(name) ?? this.#truth(this.#entry('Conditions', name));
-    this.#conditions.set(name, result);
-    return result;
+    return this.#conditions.getOrInsertComputed(name, () => this.#truth(this.#entry('Conditions', name)));
   }
 
   /** Throws Unresolved if a resource or an output has a `Condition` that is false. */

@@ -229,8 +229,10 @@ export class Variables {
     if (!/\.(ya?ml|json)$/.test(path)) unresolved(`${name} is not read, because it is neither YAML nor JSON`);
     if (!existsSync(path)) unresolved(`${path} does not exist`);
     try {
-      if (!this.#files.has(path))
-        this.#files.set(path, parseYaml(readTextFile('${file}', path), { keepTags: true }).value);
+      this.#files.getOrInsertComputed(
+        path,
+        () => parseYaml(readTextFile('${file}', path), { keepTags: true }).value,
+      );
     } catch (error) {
       throw error instanceof ContentError ? new ContentError(error.inFile(path)) : error;
     }

@@ -45,11 +45,8 @@ export function showCaptures(request: InspectionRequest): void {
     return;
   }
   const byEndpoint = new Map<string, object[]>(endpoint === undefined ? [] : [[endpoint, []]]);
-  for (const capture of chosen) {
-    const messages = byEndpoint.get(capture.endpoint) ?? [];
-    messages.push({ [field]: capture.endpoint, ...messageOf(capture) });
-    byEndpoint.set(capture.endpoint, messages);
-  }
+  for (const capture of chosen)
+    byEndpoint.getOrInsert(capture.endpoint, []).push({ [field]: capture.endpoint, ...messageOf(capture) });
   replyJson(request, 200, { [list]: Object.fromEntries(byEndpoint), region: region ?? DEFAULT_REGION });
 }
 

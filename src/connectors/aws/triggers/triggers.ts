@@ -36,7 +36,7 @@ export class Triggers {
     for (const { settings } of this.#plans) {
       const key = queueKeyOfArn(config, settings.queue) ?? settings.queue;
       const name = settings.function ?? shownUrl(settings.url ?? '');
-      byQueue.set(key, [...(byQueue.get(key) ?? []), { kind: 'function', name, relation: 'trigger' }]);
+      byQueue.getOrInsert(key, []).push({ kind: 'function', name, relation: 'trigger' });
     }
     return byQueue;
   }

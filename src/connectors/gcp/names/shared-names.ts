@@ -16,8 +16,7 @@ export function declaresNameTwice({ topics, subscriptions, projects }: GcpConfig
     const [, project = written.project, id = written.name] = FULL_NAME.exec(written.name) ?? [];
     // A declaration without a project is meant for every project.
     if (project === undefined) return false;
-    const owner = owners.get(`${kind} ${id}`) ?? project;
-    owners.set(`${kind} ${id}`, owner);
+    const owner = owners.getOrInsert(`${kind} ${id}`, project);
     return owner !== project;
   });
 }

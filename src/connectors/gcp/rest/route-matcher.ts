@@ -53,9 +53,7 @@ export class RouteMatcher<T extends { readonly route: RestRoute }> {
       const { verb, segments, from, to } = parseTemplate(target.route.path);
       // Routes are grouped by custom verb, which `match` splits off the last segment.
       const key = `${target.route.verb} ${verb}`;
-      const list = this.#candidates.get(key) ?? [];
-      this.#candidates.set(key, list);
-      list.push({ segments, from, to, target });
+      this.#candidates.getOrInsert(key, []).push({ segments, from, to, target });
     }
   }
 

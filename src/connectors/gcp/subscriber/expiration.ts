@@ -93,9 +93,7 @@ export class Expiration {
         log.info('Deleted a Pub/Sub subscription that expired through inactivity', { subscription: info.id });
       } else if (used - noted >= NOTE_EVERY_MS) {
         const store = this.#storeOf(info);
-        const changes = notes.get(store) ?? [];
-        changes.push(note(info, used));
-        notes.set(store, changes);
+        notes.getOrInsert(store, []).push(note(info, used));
       }
     }
     for (const [store, changes] of notes) if (changes.length > 0) await store.change(changes);
@@ -128,8 +126,7 @@ export class Expiration {
 
   /** The latest time at which a previous leader may have seen a use without storing it. */
   #useByPredecessor(info: SubscriptionInfo, now: number): number {
-    const since = this.#ledSince.get(info.id) ?? now;
-    this.#ledSince.set(info.id, since);
+    const since = this.#ledSince.getOrInsert(info.id, now);
     return Math.min(since, this.#noted(info) + NOTE_EVERY_MS + GCP_LIMITS.tidyMs);
   }
 

@@ -82,9 +82,8 @@ export class Sandbox {
       );
     }
     return new Promise((resolve, reject) => {
-      const jobs = this.#waiting.get(request.fn.code) ?? [];
+      const jobs = this.#waiting.getOrInsert(request.fn.code, []);
       jobs.push({ request, timeMs: 0, resolve, reject });
-      this.#waiting.set(request.fn.code, jobs);
       this.#waitingCount++;
       this.#next();
     });

@@ -177,11 +177,7 @@ function isMarker({ kind }: StoredBatch): boolean {
 /** The result must be called with the page's batches in order. */
 function abortedIn({ aborted }: BatchPage): (batch: StoredBatch) => boolean {
   const latestFirst = new Map<number, AbortedTransaction[]>();
-  for (const one of aborted.toReversed()) {
-    const ofProducer = latestFirst.get(one.producerId) ?? [];
-    latestFirst.set(one.producerId, ofProducer);
-    ofProducer.push(one);
-  }
+  for (const one of aborted.toReversed()) latestFirst.getOrInsert(one.producerId, []).push(one);
   return ({ kind, producerId, offset }) => {
     const left = latestFirst.get(producerId) ?? [];
     while ((left.at(-1)?.markerOffset ?? Infinity) < offset) left.pop();

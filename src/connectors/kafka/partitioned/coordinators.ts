@@ -191,8 +191,7 @@ export class PartitionedCoordinators implements OtherCoordinators {
   }
 
   async #opened(partition: number): Promise<LedPartition> {
-    const opening = this.#opening.get(partition) ?? Promise.withResolvers<undefined>();
-    this.#opening.set(partition, opening);
+    const opening = this.#opening.getOrInsertComputed(partition, () => Promise.withResolvers<undefined>());
     await within(this.#parts.context.clock, OPEN_WAIT_MS, opening.promise);
     const led = this.#led.get(partition);
     if (led !== undefined) return led;

@@ -19,10 +19,8 @@ export async function packGroups(registry: RegistryView, query: ReaderQuery): Pr
     if (!isStored(registry, id)) return;
     const stats = readGroupStats(registry, id);
     const offsets = new Map<string, number[]>();
-    for (const { topic, partition, offset, committedAt } of isForCount ? [] : stats.offsets) {
-      if (!offsets.has(topic)) offsets.set(topic, []);
-      offsets.get(topic)?.push(partition, offset, committedAt);
-    }
+    for (const { topic, partition, offset, committedAt } of isForCount ? [] : stats.offsets)
+      offsets.getOrInsert(topic, []).push(partition, offset, committedAt);
     const { record, memberCount, assignedTopics } = stats;
     if (source === undefined || offsets.has(source) || assignedTopics.includes(source))
       groups.push({ id, record, memberCount, assignedTopics, offsets });

@@ -35,7 +35,7 @@ export function importSubjects(project: TerraformProject, notes: string[]): read
   const found = new Map<string, Declared[]>();
   project.each(SCHEMA, (resource) => {
     const one = readSchema(resource);
-    found.set(one.name, [...(found.get(one.name) ?? []), one]);
+    found.getOrInsert(one.name, []).push(one);
   });
   const subjects = inReferenceOrder(found, notes);
   const levels = readLevels(project, subjects);

@@ -65,7 +65,7 @@ export class SessionFinder {
     const answers = await askOthers(peers, client);
     const found = new Map<ChannelName, string[]>();
     for (const [node, logs] of [...answers, [peers.self, this.#sessions.logsOf(client)] as const])
-      for (const log of logs) found.set(log, [...(found.get(log) ?? []), node]);
+      for (const log of logs) found.getOrInsert(log, []).push(node);
     return found;
   }
 }

@@ -118,7 +118,7 @@ export class ShareSessions {
     for (const { topicId, partitions } of added)
       for (const partition of partitions) {
         const key = partitionKey(topicId, partition);
-        if (!all.has(key)) all.set(key, { topicId, partition, isDue: true });
+        all.getOrInsertComputed(key, () => ({ topicId, partition, isDue: true }));
       }
     for (const { topicId, partitions } of forgotten)
       for (const partition of partitions) all.delete(partitionKey(topicId, partition));
@@ -134,7 +134,7 @@ export class ShareSessions {
   beginFetch(session: ShareSession): number {
     session.fetches.begin(++this.#lastFetch);
     const key = keyOf(session);
-    this.#running.set(key, (this.#running.get(key) ?? new Set<number>()).add(this.#lastFetch));
+    this.#running.getOrInsertComputed(key, () => new Set<number>()).add(this.#lastFetch);
     return this.#lastFetch;
   }
 

@@ -145,7 +145,7 @@ function printAcls(heading: string, acls: readonly ShownAcl[], print: ToolContex
     const typeName = type === 'transaction' ? 'TRANSACTIONAL_ID' : constant(type);
     const resource = `ResourcePattern(resourceType=${typeName}, name=${acl.resourceName}, patternType=${constant(pattern)})`;
     const line = `\t(principal=${acl.principal}, host=${acl.host}, operation=${constant(operation)}, permissionType=${constant(permission)})`;
-    byResource.set(resource, [...(byResource.get(resource) ?? []), line]);
+    byResource.getOrInsert(resource, []).push(line);
   }
   for (const [resource, lines] of byResource)
     print(`${heading} resource \`${resource}\`:\n${lines.join('\n')}\n`);

@@ -92,7 +92,7 @@ export class GroupStarts {
         if (member.clientId !== clientId || member.host !== host) continue;
         for (const { topic, partitions } of assignment)
           for (const key of partitions.map((partition) => `${topic} ${partition}`))
-            assigned.set(key, [...(assigned.get(key) ?? []), { groupId, memberId }]);
+            assigned.getOrInsert(key, []).push({ groupId, memberId });
       }
     }
     return assigned;

@@ -55,9 +55,7 @@ export function createClients(
   const brokers = new WeakMap<Broker, Broker>();
   const brokerOf = (checked: Broker): Broker => {
     if (faults === undefined) return checked;
-    const broker = brokers.get(checked) ?? withFaults(checked, faults);
-    brokers.set(checked, broker);
-    return broker;
+    return brokers.getOrInsertComputed(checked, () => withFaults(checked, faults));
   };
   const wrap = (client: Client): ProtocolClient => ({
     clientId: client.clientId,

@@ -38,9 +38,7 @@ export function wireFieldsOf(bytes: Buffer, onField: () => void): WireFields | u
       if (wireType === WIRE.delimited) start = valueEnd(bytes, start, WIRE.varint);
     }
     if (groups.length > 0) continue;
-    const occurrences = fields.get(number) ?? [];
-    occurrences.push({ wireType, bytes: bytes.subarray(start, end) });
-    fields.set(number, occurrences);
+    fields.getOrInsert(number, []).push({ wireType, bytes: bytes.subarray(start, end) });
   }
   return groups.length === 0 ? fields : undefined;
 }

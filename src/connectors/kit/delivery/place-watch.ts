@@ -38,7 +38,7 @@ export class PlaceWatch {
     if (place === undefined) return;
     const channel = this.#channelOf(place);
     this.#channels.set(key, channel);
-    this.#keysByChannel.set(channel, (this.#keysByChannel.get(channel) ?? new Set<string>()).add(key));
+    this.#keysByChannel.getOrInsertComputed(channel, () => new Set<string>()).add(key);
   }
 
   stop(): void {

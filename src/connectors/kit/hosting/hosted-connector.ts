@@ -82,8 +82,7 @@ export class HostedConnector implements Connector {
     this.#parts = parts;
     this.#use = new ProtocolUse(context.ownBroker, parts);
     const sessionsOf = (listener: string): Promise<OpenSession> => {
-      const step = this.#sessions.get(listener) ?? new Step<OpenSession>();
-      this.#sessions.set(listener, step);
+      const step = this.#sessions.getOrInsertComputed(listener, () => new Step<OpenSession>());
       return step.run(() =>
         this.#loadSessions(listener).catch((error: unknown) => {
           this.#logFailure(error);

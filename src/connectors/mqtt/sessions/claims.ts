@@ -49,7 +49,7 @@ export class Claims {
     const earlier = session.claims?.get(channel)?.sequences ?? [];
     session.claims ??= new Map();
     session.claims.set(channel, { subscription, sequences: new Set([...earlier, ...sequences]) });
-    this.#holders.set(channel, (this.#holders.get(channel) ?? new Set<MqttSession>()).add(session));
+    this.#holders.getOrInsertComputed(channel, () => new Set<MqttSession>()).add(session);
   }
 
   /** Claims what an earlier connection may have been sent, and this one has not got again yet. Returns whether there is any. */

@@ -160,9 +160,7 @@ export class QueueLink {
 
   #settle(delivery: LeaseToken, settlement: Settlement): void {
     if (this.#settling.size === 0) queueMicrotask(() => this.#flush());
-    const tokens = this.#settling.get(settlement) ?? [];
-    tokens.push(delivery);
-    this.#settling.set(settlement, tokens);
+    this.#settling.getOrInsert(settlement, []).push(delivery);
   }
 
   #flush(): void {

@@ -60,7 +60,7 @@ export class CloudEventsEndpoints {
       const read = readEvent(exchange.headers, exchange.body);
       const { attributes } = read;
       if ((attributes.get('id') ?? '') === '') attributes.set('id', ids.uuid());
-      if (!attributes.has('time')) attributes.set('time', new Date(clock.now()).toISOString());
+      attributes.getOrInsertComputed('time', () => new Date(clock.now()).toISOString());
       return read;
     };
     const lastEventId = exchange.header('last-event-id');

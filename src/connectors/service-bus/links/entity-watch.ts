@@ -16,8 +16,8 @@ export class EntityWatch {
     this.#unwatch ??= this.#registry.watch(ENTITY_KIND, (one) => {
       for (const listener of this.#listeners.get(one) ?? []) queueMicrotask(listener);
     });
-    const listeners = this.#listeners.get(key) ?? new Set();
-    this.#listeners.set(key, listeners.add(changed));
+    const listeners = this.#listeners.getOrInsertComputed(key, () => new Set());
+    listeners.add(changed);
     return () => {
       if (!listeners.delete(changed) || listeners.size > 0) return;
       this.#listeners.delete(key);

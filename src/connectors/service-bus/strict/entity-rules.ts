@@ -143,7 +143,9 @@ const filterCounts = new WeakMap<readonly Rule[], Record<FilterKind, number>>();
 
 function filterCount(rules: readonly Rule[], kind: FilterKind): number {
   const countOf = (one: FilterKind): number => rules.filter(({ filter }) => filter.kind === one).length;
-  const counts = filterCounts.get(rules) ?? { sql: countOf('sql'), correlation: countOf('correlation') };
-  filterCounts.set(rules, counts);
+  const counts = filterCounts.getOrInsertComputed(rules, () => ({
+    sql: countOf('sql'),
+    correlation: countOf('correlation'),
+  }));
   return counts[kind];
 }

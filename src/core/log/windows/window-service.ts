@@ -134,7 +134,7 @@ export class WindowService {
   #serve(log: BatchLog, name: string): ServedWindow | undefined {
     const state = log.batches.windows?.get(name);
     // Start the counter at 0, because an alert on its increase would otherwise miss the first dead letter.
-    if (!this.deadLetterCounts.has(log.name)) this.deadLetterCounts.set(log.name, 0);
+    this.deadLetterCounts.getOrInsert(log.name, 0);
     if (state !== undefined) this.#served.set(state, new ServedWindow(this.#parts, log, name, state));
     return this.#served.get(state);
   }

@@ -59,11 +59,10 @@ export class HeldDeadLetters {
   }
 
   add(groupedQueue: GroupedQueue, letter: HeldDeadLetter): void {
-    const held = this.#byGroupedQueue.get(groupedQueue) ?? {
+    const held = this.#byGroupedQueue.getOrInsertComputed(groupedQueue, () => ({
       bySlot: new Map<number, HeldDeadLetter>(),
       bodyBytes: 0,
-    };
-    this.#byGroupedQueue.set(groupedQueue, held);
+    }));
     held.bySlot.set(letter.slot, letter);
     held.bodyBytes += letter.bodyBytes;
   }

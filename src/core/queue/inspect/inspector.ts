@@ -177,8 +177,9 @@ class Inspector {
   }
 
   #queueWaitOf(member: Queue): Wait {
-    const wait = this.#queueWaits.get(member) ?? queueWaitOf(this.#core, member, this.#leases);
-    this.#queueWaits.set(member, wait);
+    const wait = this.#queueWaits.getOrInsertComputed(member, () =>
+      queueWaitOf(this.#core, member, this.#leases),
+    );
     const needsLock = this.#view.needsGroupLock === true && member !== this.#queue.base;
     // A group that needs a lock is reported as having no consumer. The queue's pollers hold the locks of other groups, so
     // they say nothing about this group.

@@ -199,9 +199,7 @@ export class Returns {
     const byDelay = new Map<number, number[]>();
     for (const slot of slots) {
       const delayMs = backoffMs(backoff, this.#core.queues.table.receives(slot));
-      const others = byDelay.get(delayMs);
-      if (others === undefined) byDelay.set(delayMs, [slot]);
-      else others.push(slot);
+      byDelay.getOrInsert(delayMs, []).push(slot);
     }
     for (const [delayMs, together] of byDelay) {
       const delayedTo = delayMs > 0 ? now + delayMs : 0;

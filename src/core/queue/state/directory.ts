@@ -109,7 +109,7 @@ export class Directory {
     if (!name.includes('.', groupAt)) return member;
     const claimants = this.#claimants(member);
     for (const queue of claimants)
-      this.#contested.set(queue, (this.#contested.get(queue) ?? new Set<Queue>()).add(member));
+      this.#contested.getOrInsertComputed(queue, () => new Set<Queue>()).add(member);
     for (const queue of claimants) if (this.byName.get(queue)?.isGroup === false) this.#claimNames(queue);
     return member;
   }

@@ -61,8 +61,8 @@ export class GroupStates {
 
   /** Indexes a slot that is already in the table. */
   adopt(groupedQueue: GroupedQueue, group: ChannelName, slot: number): void {
-    const states = this.#byQueue.get(groupedQueue) ?? new Map<ChannelName, number>();
-    this.#byQueue.set(groupedQueue, states.set(group, slot));
+    const states = this.#byQueue.getOrInsertComputed(groupedQueue, () => new Map<ChannelName, number>());
+    states.set(group, slot);
     this.#count++;
     groupedQueue.addStateBytes(this.#parts.table.length(slot));
   }

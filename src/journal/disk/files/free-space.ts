@@ -18,8 +18,9 @@ export async function spaceOf(directory: string, totalKiB = totalKiBFromDf): Pro
   const stat = await fs.promises.statfs(directory);
   let unit = stat.bsize;
   if (process.platform === 'linux' && unit > USUAL_BLOCK_BYTES) {
-    const known = fragmentSizes.get(directory) ?? fragmentBytes(stat, totalKiB(directory));
-    fragmentSizes.set(directory, known);
+    const known = fragmentSizes.getOrInsertComputed(directory, () =>
+      fragmentBytes(stat, totalKiB(directory)),
+    );
     unit = await known;
   }
   return { freeBytes: stat.bavail * unit, totalBytes: stat.blocks * unit };

@@ -191,11 +191,9 @@ export class Directory implements UserDirectory {
 
   #parse(name: string, stored: StoredSecret): Secret {
     const { verifier } = stored;
-    const secret =
-      this.#parsed.get(stored) ??
-      readVerifier(verifier, (over) => this.#watch({ name, secretId: verifier, over }));
-    this.#parsed.set(stored, secret);
-    return secret;
+    return this.#parsed.getOrInsertComputed(stored, () =>
+      readVerifier(verifier, (over) => this.#watch({ name, secretId: verifier, over })),
+    );
   }
 
   #watch(watch: Watch): () => void {

@@ -27,11 +27,8 @@ export class UserStore {
     this.#declared = declared;
     this.#imported = imported;
     this.#clock = clock;
-    for (const rule of broker.registry.list<StoredRule>(RULE_KIND)) {
-      const rules = this.#rules.get(rule.value.user) ?? [];
-      rules.push(rule);
-      this.#rules.set(rule.value.user, rules);
-    }
+    for (const rule of broker.registry.list<StoredRule>(RULE_KIND))
+      this.#rules.getOrInsert(rule.value.user, []).push(rule);
   }
 
   list(): Json<'User'>[] {

@@ -51,8 +51,11 @@ function* placesIn(scan: Scan): Steps<readonly Place[]> {
   const places = new Map<string, Place>();
   yield* scan.each((entry) => {
     const key = placeKey(entry);
-    if (!places.has(key))
-      places.set(key, { resource: entry.resource, resourceKind: entry.resourceKind, owner: entry.owner });
+    places.getOrInsertComputed(key, () => ({
+      resource: entry.resource,
+      resourceKind: entry.resourceKind,
+      owner: entry.owner,
+    }));
     return undefined;
   });
   return [...places.values()];
@@ -81,7 +84,7 @@ function* suspectsIn(
     const isLastOfCopy =
       isAside(entry) || copies.size < copies.add(`${resource} ${messageId} ${slot ?? ''}`).size;
     const add = (hits: Map<string, Suspect>): void => {
-      if (!hits.has(family)) hits.set(family, { messageId, at, sequence, resource });
+      hits.getOrInsertComputed(family, () => ({ messageId, at, sequence, resource }));
     };
     if (isFailure(entry)) add(failed);
     else if (!isLastOfCopy) return undefined;

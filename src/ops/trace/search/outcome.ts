@@ -108,7 +108,7 @@ function failuresIn(events: readonly TracedEvent[]): readonly TracedEvent[] {
   for (const [index, { event, resource, source }] of events.entries()) {
     // A topic's own delivery queues are reported as the topic, and are no way back to it.
     if (event !== 'enqueued' || source === resource) continue;
-    if (!firstEnqueues.has(resource)) firstEnqueues.set(resource, index);
+    firstEnqueues.getOrInsert(resource, index);
     lastEnqueues.set(resource, index);
   }
   const hasComeBack = ({ resource, target }: TracedEvent, index: number): boolean =>

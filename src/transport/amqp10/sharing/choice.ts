@@ -207,9 +207,7 @@ class Choice implements Dialect {
   }
 
   #dialectOf(description: PortDialect): Promise<Dialect> {
-    const opened = this.#opened.get(description) ?? this.#open(description);
-    this.#opened.set(description, opened);
-    return opened;
+    return this.#opened.getOrInsertComputed(description, () => this.#open(description));
   }
 
   async #open(description: PortDialect): Promise<Dialect> {

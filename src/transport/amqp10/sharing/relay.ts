@@ -79,9 +79,7 @@ export function attachRelay<Choice>(
   const branches = new Map<Choice, Branch>();
   const branchOf = (payload: Buffer): Branch => {
     const choice = choose(readBeginning(payload).to ?? '');
-    const branch = branches.get(choice) ?? new Branch(link, dialectOf(choice));
-    branches.set(choice, branch);
-    return branch;
+    return branches.getOrInsertComputed(choice, () => new Branch(link, dialectOf(choice)));
   };
   link.accept(
     { receiverSettleMode: 'first' },

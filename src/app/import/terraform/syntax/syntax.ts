@@ -44,9 +44,9 @@ export class Syntax {
     const [, text, scalar] = PLAIN.exec(source) ?? [];
     if (text !== undefined) return literal(text);
     if (scalar !== undefined) return literal(/^\d/.test(scalar) ? Number(scalar) : scalar === 'true');
-    const parsed = this.#parsed.get(source) ?? inFile(file, () => this.#parseNew(`${source}\n`), line - 1);
-    this.#parsed.set(source, parsed);
-    return parsed;
+    return this.#parsed.getOrInsertComputed(source, () =>
+      inFile(file, () => this.#parseNew(`${source}\n`), line - 1),
+    );
   }
 
   /** A template file, or a string of a JSON file. If it is one interpolation and nothing else, the value keeps its type. */

@@ -7,8 +7,8 @@ const checks = new WeakMap<TranslatedConnection, Map<Link, () => void>>();
 
 /** `check` throws if the link's user lacks a permission that it needs. */
 export function addRecheck(connection: TranslatedConnection, link: Link, check: () => void): void {
-  const links = checks.get(connection) ?? new Map<Link, () => void>();
-  checks.set(connection, links.set(link, check));
+  const links = checks.getOrInsertComputed(connection, () => new Map<Link, () => void>());
+  links.set(link, check);
   link.onEnd(() => void links.delete(link));
 }
 

@@ -103,9 +103,7 @@ export class History {
   }
 
   #find({ subject }: Stats): Series {
-    const series = this.#series.get(subject) ?? new Series();
-    this.#series.set(subject, series);
-    return series;
+    return this.#series.getOrInsertComputed(subject, () => new Series());
   }
 
   #adopt(series: Series, sampled: Set<Series>): void {

@@ -135,11 +135,7 @@ function* vhostSteps(
 
 export function connectionsByVhost(all: readonly ConnectionInfo[]): ReadonlyMap<Vhost, ConnectionInfo[]> {
   const groups = new Map<Vhost, ConnectionInfo[]>();
-  for (const info of all) {
-    const group = groups.get(info.session.vhost) ?? [];
-    groups.set(info.session.vhost, group);
-    group.push(info);
-  }
+  for (const info of all) groups.getOrInsert(info.session.vhost, []).push(info);
   return groups;
 }
 

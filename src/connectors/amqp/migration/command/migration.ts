@@ -83,9 +83,7 @@ export class Migration implements Endpoints {
 
   linkTo(vhost: string): Link {
     const login = { remote: this.#remote, vhost, name: this.#name, allowed: '*' };
-    const link = this.#links.get(vhost) ?? new Link(login, this.#isApplying);
-    this.#links.set(vhost, link);
-    return link;
+    return this.#links.getOrInsertComputed(vhost, () => new Link(login, this.#isApplying));
   }
 
   /** Why a selected queue has no move. Undefined if it has one, or has not been planned yet. */

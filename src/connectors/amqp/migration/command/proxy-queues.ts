@@ -181,8 +181,7 @@ export class ProxyQueues {
     const isNeeded = namesake === undefined || (!moves.has(key) && whyStaying(namesake) !== undefined);
     const wanted = subscriber.bindings.filter(({ suitsTwin }) => isNeeded && suitsTwin);
     if (!this.#proxies.has(key) && (wanted.length === 0 || (await this.#isAboutToMove(subscriber)))) return;
-    const proxy = this.#proxies.get(key) ?? new ProxyQueue(this.#migration, subscriber);
-    this.#proxies.set(key, proxy);
+    const proxy = this.#proxies.getOrInsertComputed(key, () => new ProxyQueue(this.#migration, subscriber));
     const wasBound = proxy.isBound;
     await proxy.protect();
     if (proxy.risk !== undefined) this.#warn(describeRisk(proxy.risk));

@@ -29,8 +29,7 @@ export async function differencesOf(before: Api, after: Api, file: Table): Promi
   const found = new Map<string, string[]>();
   const note = (sentence: string | false | undefined, label: string): void => {
     if (!sentence) return;
-    if (!found.has(sentence)) found.set(sentence, []);
-    found.get(sentence)?.push(label);
+    found.getOrInsert(sentence, []).push(label);
   };
   const keysOf = (section: string): readonly string[] =>
     entriesOf(file, section).map((one) => resourceKey(readText(one, 'vhost'), readText(one, 'name')));

@@ -178,8 +178,7 @@ export class Intake {
 
   /** They are added to the total before the messages are stored, so that no crash makes it too low. */
   async #countRepeats(queue: Queue, request: Requests['store']): Promise<number> {
-    const counter = this.#repeats.get(queue) ?? new RepeatCounter();
-    this.#repeats.set(queue, counter);
+    const counter = this.#repeats.getOrInsertComputed(queue, () => new RepeatCounter());
     const repeats = counter.count(request, this.#broker.queueStats(queue.channel)?.lastSequence ?? 0);
     if (repeats > 0) await this.#addRepeats(request.source, repeats);
     return repeats;

@@ -123,8 +123,7 @@ export class DestinationCalls {
 
   /** The attempts that need a token at the same time share one request for it. */
   async #tokenOf(oauth: OAuthParameters, job: Job): Promise<Token | Attempt> {
-    const asking = this.#tokens.get(oauth) ?? this.#askForToken(oauth, job);
-    this.#tokens.set(oauth, asking);
+    const asking = this.#tokens.getOrInsertComputed(oauth, () => this.#askForToken(oauth, job));
     const token = await asking;
     const isUsable = 'value' in token && token.renewAt > realTime(this.#services.clock).now();
     if (isUsable) return token;

@@ -33,8 +33,7 @@ export function parseHocon(
       members: membersOf(text),
       include(member, name) {
         const written = typeof name === 'string' ? name : JSON.stringify(name);
-        if (!included.has(member)) included.set(member, load(written, dirname(path), member.line));
-        return included.get(member);
+        return included.getOrInsertComputed(member, () => load(written, dirname(path), member.line));
       },
     };
   };

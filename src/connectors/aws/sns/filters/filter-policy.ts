@@ -91,9 +91,7 @@ function compileGroup(policy: Json, above: string, paths: Map<string, number>): 
 }
 
 export function indexOf(paths: Map<string, number>, path: string): number {
-  const index = paths.get(path) ?? paths.size;
-  paths.set(path, index);
-  return index;
+  return paths.getOrInsert(path, paths.size);
 }
 
 /**

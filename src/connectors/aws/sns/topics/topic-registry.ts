@@ -234,7 +234,7 @@ export class TopicRegistry {
     if (subscription.queueName !== undefined) {
       const { endpoint } = subscription.record;
       const prefix = endpoint.slice(0, endpoint.lastIndexOf(':'));
-      this.#arnPrefixes.set(topic, (this.#arnPrefixes.get(topic) ?? new Set<string>()).add(prefix));
+      this.#arnPrefixes.getOrInsertComputed(topic, () => new Set<string>()).add(prefix);
     }
     for (const changed of this.#watchers) changed(key);
   }

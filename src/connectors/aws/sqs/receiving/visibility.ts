@@ -48,11 +48,7 @@ export async function changeAll(
   const runsAtLeader = queue.fifo && call.services.placement.isPartitioned;
   // One settle call for each timeout: usually a single one.
   const bySeconds = new Map<number, number[]>();
-  for (const [i, { seconds }] of changes.entries()) {
-    const group = bySeconds.get(seconds);
-    if (group === undefined) bySeconds.set(seconds, [i]);
-    else group.push(i);
-  }
+  for (const [i, { seconds }] of changes.entries()) bySeconds.getOrInsert(seconds, []).push(i);
   const change = async ([seconds, indexes]: readonly [number, readonly number[]]): Promise<void> => {
     const receipts = indexes.map((i) => changes[i]?.receipt).filter((receipt) => receipt !== undefined);
     const tokens = receipts.map(({ token }) => token);

@@ -150,7 +150,7 @@ export class MoveRun {
         const takeRoom = rooms.get(queue) ?? (await roomForMove(broker, target));
         rooms.set(queue, takeRoom);
         if (takeRoom(delivery.message.body)) {
-          byTarget.set(target, [...(byTarget.get(target) ?? []), delivery]);
+          byTarget.getOrInsert(target, []).push(delivery);
           continue;
         }
       }

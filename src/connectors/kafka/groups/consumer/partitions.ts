@@ -20,9 +20,7 @@ export function listOf(set: Partitions): PartitionList {
   const byTopic = new Map<string, number[]>();
   for (const key of set) {
     const [topicId = '', partition] = key.split('/');
-    const partitions = byTopic.get(topicId) ?? [];
-    byTopic.set(topicId, partitions);
-    partitions.push(Number(partition));
+    byTopic.getOrInsert(topicId, []).push(Number(partition));
   }
   return [...byTopic.keys()]
     .sort()

@@ -28,8 +28,7 @@ const describeAcls: Handler<'DescribeAcls'> = {
       const resources = new Map<string, ShownAcl & { acls: ShownAcl[] }>();
       for (const acl of rules.list().filter(compileFilter(filter)).map(aclOf)) {
         const key = `${acl.resourceType} ${acl.patternType} ${acl.resourceName}`;
-        const resource = resources.get(key) ?? { ...acl, acls: [] };
-        resources.set(key, resource);
+        const resource = resources.getOrInsertComputed(key, () => ({ ...acl, acls: [] }));
         resource.acls.push(acl);
       }
       return { errorMessage: null, resources: [...resources.values()] };

@@ -81,8 +81,7 @@ function byTopic(
 ): { name: string; partitions: OffsetFetchResponsePartitions[] }[] {
   const topics = new Map<string, OffsetFetchResponsePartitions[]>();
   for (const { topic, partition, offset, leaderEpoch, metadata, isUnstable } of offsets) {
-    const partitions = topics.get(topic) ?? [];
-    topics.set(topic, partitions);
+    const partitions = topics.getOrInsert(topic, []);
     partitions.push({
       partitionIndex: partition,
       committedOffset: offset,

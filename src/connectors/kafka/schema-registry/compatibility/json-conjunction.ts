@@ -79,9 +79,7 @@ export class AllOfCache {
   of(members: readonly JsonSchema[]): JsonSchema {
     if (members.length < 2) return members[0] ?? true;
     const entry = members.reduce<AllOfCache>((shorter, member) => {
-      const longer = shorter.#longer.get(member) ?? new AllOfCache();
-      shorter.#longer.set(member, longer);
-      return longer;
+      return shorter.#longer.getOrInsertComputed(member, () => new AllOfCache());
     }, this);
     return (entry.#schema ??= { allOf: members });
   }

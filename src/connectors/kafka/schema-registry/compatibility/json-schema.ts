@@ -71,8 +71,7 @@ class SchemaEquality {
     );
     // Some schemas are made during the comparison, so this work counts too.
     this.#pairs += text.length >> 7;
-    const shape = this.#shapes.get(text) ?? this.#shapes.size;
-    this.#shapes.set(text, shape);
+    const shape = this.#shapes.getOrInsert(text, this.#shapes.size);
     const outline = { shape, inner: children.map(([, inner]) => inner).filter(isObject) };
     this.#outlines.set(schema, outline);
     return outline;
@@ -148,9 +147,9 @@ class Containment {
   }
 
   #flatten(schema: JsonSchema): Conjunction {
-    const flat = this.#flattened.get(schema) ?? flatten(schema, this.#targets, this.#comparison.budget);
-    this.#flattened.set(schema, flat);
-    return flat;
+    return this.#flattened.getOrInsertComputed(schema, () =>
+      flatten(schema, this.#targets, this.#comparison.budget),
+    );
   }
 
   /** A part of the reader is satisfied by the writer's keywords together, by one of its parts, or by every branch of one of its choices. */

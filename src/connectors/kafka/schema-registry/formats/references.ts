@@ -38,7 +38,7 @@ export async function resolveReferences(
     path.push(label);
     for (const reference of found.references) await visit(reference);
     path.pop();
-    if (!texts.has(name)) texts.set(name, found.text);
+    texts.getOrInsert(name, found.text);
   };
   for (const reference of schema.references) await visit(reference);
   return texts;

@@ -50,9 +50,7 @@ interface ChosenSchema {
 const catalogs = new WeakMap<Broker, RegistryCatalog>();
 
 export function catalogOf(broker: Broker, settings: ExternalSettings): RegistryCatalog {
-  const catalog = catalogs.get(broker) ?? new RegistryCatalog(broker, settings);
-  catalogs.set(broker, catalog);
-  return catalog;
+  return catalogs.getOrInsertComputed(broker, () => new RegistryCatalog(broker, settings));
 }
 
 /** The built-in registry or an external one, as the admin API, waits and routes use it. */

@@ -36,9 +36,9 @@ export class Codecs {
       this.#cached.set(id, cached);
       return cached.result;
     }
-    const loading = this.#loading.get(id) ?? this.#load(id).finally(() => this.#loading.delete(id));
-    this.#loading.set(id, loading);
-    return loading;
+    return this.#loading.getOrInsertComputed(id, () =>
+      this.#load(id).finally(() => this.#loading.delete(id)),
+    );
   }
 
   async #load(id: SchemaId): Promise<Codec | NoCodec> {

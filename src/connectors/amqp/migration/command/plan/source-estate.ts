@@ -135,8 +135,6 @@ class Reader {
   }
 
   #policiesOf(vhost: string): PolicySet {
-    const set = this.#policies.get(vhost) ?? new PolicySet();
-    this.#policies.set(vhost, set);
-    return set;
+    return this.#policies.getOrInsertComputed(vhost, () => new PolicySet());
   }
 }

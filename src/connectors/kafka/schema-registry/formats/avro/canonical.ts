@@ -96,7 +96,7 @@ class Rewriter {
     if (typeof name !== 'string' || name === '') throw this.#error(`the ${String(type)} has no name`);
     const fullName = qualify(name, typeof namespace === 'string' ? namespace : inherited);
     if (this.#isRepeated(fullName, json)) return absolute(fullName);
-    if (!this.defined.has(fullName)) this.defined.set(fullName, { json, namespace: inherited });
+    this.defined.getOrInsertComputed(fullName, () => ({ json, namespace: inherited }));
     const own = namespaceOf(fullName);
     const head = { type, name: shorten(fullName, own), namespace: own === enclosing ? undefined : own, doc };
     const rest = this.#withSortedAliases(json, own);

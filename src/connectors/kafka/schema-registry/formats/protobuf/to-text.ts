@@ -63,11 +63,7 @@ class Printer {
   #body(message: wkt.DescriptorProto, fullName: string): string[] {
     const siblings = siblingsOf(message.nestedType, fullName);
     const oneofs = new Map<number, wkt.FieldDescriptorProto[]>();
-    for (const field of message.field.filter(isInOneof)) {
-      const members = oneofs.get(field.oneofIndex) ?? [];
-      oneofs.set(field.oneofIndex, members);
-      members.push(field);
-    }
+    for (const field of message.field.filter(isInOneof)) oneofs.getOrInsert(field.oneofIndex, []).push(field);
     const fields = message.field.flatMap((field) => {
       if (!isInOneof(field)) return this.#field(field, siblings);
       const members = oneofs.get(field.oneofIndex) ?? [];
