@@ -52,7 +52,7 @@ describe('greeting', () => {
     ]) {
       const raw = await RawAmqp.dial(server.port);
       raw.write(Buffer.from(hello, 'latin1'));
-      expect(await raw.rest()).toEqual(['header 00000901', 'EOF']);
+      expect(await raw.answersThrough('EOF')).toEqual(['header 00000901', 'EOF']);
     }
     await works();
   });
@@ -158,7 +158,7 @@ describe('bad input', () => {
     for (const [bytes, answer] of bad) {
       const raw = await RawAmqp.open(server.port);
       raw.write(bytes);
-      expect((await raw.rest()).join(' ')).toContain(answer);
+      expect(await raw.answer()).toContain(answer);
       await raw.close();
     }
     await works();
@@ -169,9 +169,8 @@ describe('bad input', () => {
     await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 300 }), async (garbage) => {
         const raw = await RawAmqp.open(server.port);
-        raw.write(garbage);
-        await raw.rest(5);
-        await raw.close();
+        raw.socket.end(garbage);
+        await raw.answersThrough('EOF');
       }),
       { numRuns: 60, seed: SEED },
     );
@@ -212,8 +211,10 @@ describe('time', () => {
     const raw = await RawAmqp.dial(timed.port);
     raw.write(Buffer.from('AMQP\x00\x00\x09\x01', 'latin1'));
     await raw.answer();
+    const bystander = await RawAmqp.open(timed.port);
     clock.advance(9_999);
-    expect(await raw.answer(50)).toBe('(silence)');
+    expect(await raw.restWhileHeld(bystander)).toEqual([]);
+    await bystander.close();
     clock.advance(1);
     expect(await raw.answer()).toBe('EOF');
     await timed.stop();
@@ -240,15 +241,14 @@ describe('resource alarms', () => {
     const raw = await RawAmqp.open(server.port);
     await raw.declare('held', { durable: true });
     await raw.call(1, 'confirm.select', { nowait: false });
+    const other = await RawAmqp.open(server.port);
     server.faults.lowSpace = true;
     for (const body of ['a', 'b', 'c']) raw.publish('held', body, { properties: { deliveryMode: 2 } });
-    expect(await raw.rest()).toEqual([
-      'connection.blocked the disk is nearly full (see STORE_MIN_FREE_BYTES)',
-    ]);
-    const other = await RawAmqp.open(server.port);
+    expect(await raw.answer()).toBe('connection.blocked the disk is nearly full (see STORE_MIN_FREE_BYTES)');
+    expect(await raw.restWhileHeld(other)).toEqual([]);
     expect(await other.declare('held', { passive: true })).toBe('queue.declare-ok held 0 0');
     server.faults.lowSpace = false;
-    const answers = await raw.rest(400);
+    const answers = await raw.rest();
     expect(answers).toContain('connection.unblocked');
     expect(answers.filter((text) => text.startsWith('basic.ack')).at(-1)).toMatch(/^basic\.ack 3 /);
     expect(await other.declare('held', { passive: true })).toBe('queue.declare-ok held 3 0');
@@ -287,12 +287,13 @@ describe('resource alarms', () => {
     expect(answer).toBe('connection.blocked memory is nearly full (see STORE_MEMORY_MAX_BYTES)');
     expect(sent).toBeGreaterThan(10);
     unaware.publish('mem', body);
-    expect(await unaware.rest()).toEqual([]);
+    expect(await unaware.restWhileHeld(consumer)).toEqual([]);
     expect(await consumer.declare('mem', { passive: true })).toBe(
       `queue.declare-ok mem ${String(sent - 1)} 0`,
     );
     await consumer.consume('mem', 't', { noAck: true });
-    const delivered = await consumer.rest(400);
+    await Promise.all([publisher.roundTrip(), unaware.roundTrip()]);
+    const delivered = await consumer.rest();
     // The held publishes arrive too, because consuming made room for them.
     expect(delivered).toHaveLength(sent + 1);
     expect([...(await publisher.rest())].sort()).toEqual([
@@ -314,12 +315,17 @@ describe('resource alarms', () => {
     const slow = await RawAmqp.open(server.port);
     await slow.consume('slow', 't', { noAck: true });
     slow.socket.pause();
-    await new Promise((resolve) => setTimeout(resolve, 300));
-    const waiting = Number((await raw.declare('slow', { passive: true })).split(' ')[2]);
-    expect(waiting).toBeGreaterThan(200);
+    const waiting = async (): Promise<number> => {
+      await raw.roundTrip();
+      return Number((await raw.declare('slow', { passive: true })).split(' ')[2]);
+    };
+    // A consumer that still had credit would take messages between two round trips to the queue's leader.
+    let left = await waiting();
+    for (let before = Infinity; left < before; left = await waiting()) before = left;
+    expect(left).toBeGreaterThan(200);
     slow.socket.resume();
-    const got = await slow.rest(500);
-    expect(got).toHaveLength(500);
+    for (let i = 0; i < 500; i++) expect(await slow.answer()).toMatch(/^deliver/);
+    expect(await slow.rest()).toEqual([]);
     await slow.close();
     await raw.close();
   });
@@ -332,7 +338,10 @@ it('a drain notifies clients and keeps what they sent', ONE_NODE, async () => {
   raw.publish('drained', 'x', { properties: { deliveryMode: 2 } });
   await raw.answer();
   const drained = server.connector.drain(2_000);
-  expect(await raw.rest(500)).toEqual(['CONN 320 CONNECTION_FORCED - broker is shutting down [0.0]', 'EOF']);
+  expect(await raw.answersThrough('EOF')).toEqual([
+    'CONN 320 CONNECTION_FORCED - broker is shutting down [0.0]',
+    'EOF',
+  ]);
   await drained;
   expect(server.broker.queueStats('amqp.default.drained' as ChannelName)?.ready).toBe(1);
 });
@@ -357,7 +366,7 @@ async function drainDuring(raw: RawAmqp, send: (count: number) => void): Promise
   raw.socket.uncork();
   while (server.broker.queueStats('amqp.default.begun' as ChannelName) !== undefined) await nextTurn();
   const drained = server.connector.drain(2_000);
-  const answers = await raw.rest(500);
+  const answers = await raw.answersThrough('EOF');
   await drained;
   return answers;
 }

@@ -213,8 +213,6 @@ describe('dead letters of a publish', () => {
 });
 
 describe('a command that reads a queue', () => {
-  const held = async (): Promise<string> => raw.answer(100);
-
   beforeEach(async () => {
     await raw.declare('dead', { durable: true });
     await raw.declare('work', { durable: true, ...toDead() });
@@ -231,7 +229,7 @@ describe('a command that reads a queue', () => {
     expect(await got('other')).toBe('here');
     expect(await passive('work')).toBe('queue.declare-ok work 0 0');
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     server.faults.holdCommits = false;
     server.journal.commit();
     expect(bodyOf(await raw.answer())).toBe('a');
@@ -241,7 +239,7 @@ describe('a command that reads a queue', () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     clock.advance(5_000);
     expect(await raw.answer()).toContain('basic.get-empty');
     server.faults.holdCommits = false;
@@ -253,7 +251,7 @@ describe('a command that reads a queue', () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     server.faults.failNextGroup = new BrokerError('unavailable', 'the disk is gone');
     server.faults.holdCommits = false;
     server.journal.commit();
@@ -283,7 +281,7 @@ describe('a command that reads a queue', () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     server.core.drain();
     expect(await raw.answer()).toContain('basic.get-empty');
   });
@@ -293,7 +291,7 @@ describe('a command that reads a queue', () => {
     server.faults.holdCommits = true;
     reject(1);
     raw.send(1, 'basic.get', { ticket: 0, queue: 'dead', noAck: true });
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     const change = server.broker.change([{ do: 'delete-queue', channel: 'amqp.default.dead' as never }]);
     server.faults.holdCommits = false;
     server.journal.commit();

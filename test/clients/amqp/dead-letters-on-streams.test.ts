@@ -42,7 +42,6 @@ const toStream = (more: Parameters<typeof table>[0] = {}): { arguments: FieldTab
 
 const reject = (deliveryTag: number): void => raw.send(1, 'basic.reject', { deliveryTag, requeue: false });
 const bodyOf = (answer: string): string => /"(.*?)"/.exec(answer)?.[1] ?? answer;
-const held = (): Promise<string> => raw.answer(100);
 const passive = (queue: string): Promise<string> => raw.declare(queue, { passive: true });
 
 async function take(queue: string): Promise<number> {
@@ -96,7 +95,7 @@ describe.each([
     reject(tag);
     expect(await passive('other')).toBe('queue.declare-ok other 0 0');
     raw.send(1, 'queue.declare', PASSIVE);
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     server.faults.holdCommits = false;
     server.journal.commit();
     expect(await raw.answer()).toBe('queue.declare-ok s 1 0');
@@ -226,7 +225,7 @@ describe('a dead letter that could not be written', () => {
     server.faults.holdCommits = true;
     reject(tag);
     raw.send(1, 'queue.declare', PASSIVE);
-    expect(await held()).toBe('(silence)');
+    expect(await raw.restWhileHeld()).toEqual([]);
     server.faults.failNextGroup = new BrokerError('unavailable', 'the disk is gone');
     server.faults.holdCommits = false;
     server.journal.commit();

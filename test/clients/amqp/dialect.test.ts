@@ -1,5 +1,8 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { SystemClock } from '../../../src/base/clock.ts';
+import { MovableClock } from '../../../src/base/movable-clock.ts';
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
+import { quietTurns } from '../../support/harness/turns.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { startAmqpServer } from './amqp-server.ts';
 import { runProbe } from './probe-run.ts';
@@ -17,10 +20,13 @@ function expectedAnswers(name: string): readonly string[] {
 
 /** Starts a server for the enclosing suite. Returns a function that runs a probe against it. */
 function serverWith(settings: Partial<AmqpConfig>): (name: string) => Promise<readonly string[]> {
+  const clock = new MovableClock(new SystemClock());
+  const pass = (ms: number): Promise<void> => clock.advance(ms, () => quietTurns(2).then(() => true));
   let server: AmqpServer;
   beforeAll(async () => {
     const users = [{ name: 'guest', password: 'guest' }];
     server = await startAmqpServer({
+      clock,
       config: { users, managementEnable: true, managementPort: 0, ...settings },
     });
   });
@@ -31,7 +37,12 @@ function serverWith(settings: Partial<AmqpConfig>): (name: string) => Promise<re
     expect(server.logged.filter((line) => !intended.test(line))).toEqual([]);
   });
   return (name) =>
-    runProbe(name, { port: server.port, managementPort: server.ports.get('amqp-management') ?? 0 });
+    runProbe(name, {
+      port: server.port,
+      managementPort: server.ports.get('amqp-management') ?? 0,
+      lagMs: 0,
+      pass,
+    });
 }
 
 describe("with default settings, the answers are RabbitMQ 4.2's", () => {

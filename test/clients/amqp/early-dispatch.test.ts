@@ -30,7 +30,7 @@ it('a waiting consumer gets a message before it is on disk, and the confirm foll
   await withoutDisk(async () => {
     publisher.publish('early', 'at once', { properties: { deliveryMode: 2 } });
     expect(await consumer.answer()).toContain('deliver t #1 /early "at once"');
-    expect(await publisher.rest()).toEqual([]);
+    expect(await publisher.restWhileHeld()).toEqual([]);
   });
   expect(await publisher.answer()).toBe('basic.ack 1 false');
   for (const raw of [publisher, consumer]) await raw.close();
@@ -45,7 +45,8 @@ it('in a transaction, or with basic.get, a message is delivered only once it is 
   await withoutDisk(async () => {
     publisher.publish('late', 'together');
     publisher.send(1, 'tx.commit', {});
-    expect(await consumer.rest()).toEqual([]);
+    expect(await publisher.restWhileHeld()).toEqual([]);
+    expect(await consumer.restWhileHeld()).toEqual([]);
   });
   expect(await consumer.answer()).toContain('deliver t #1 /late "together"');
   expect(await publisher.answer()).toBe('tx.commit-ok');

@@ -57,8 +57,9 @@ describe('closing while a command is running', () => {
       await raw.close();
       await expect.poll(() => server.connector.status().connections).toBe(0);
     } else {
+      const bystander = await open();
       raw.send(0, 'connection.close', { replyCode: 200, replyText: '', failedClassId: 0, failedMethodId: 0 });
-      expect(await raw.rest()).toEqual([]);
+      expect(await raw.restWhileHeld(bystander)).toEqual([]);
     }
     goOn();
     // The exclusive queue has been created by now, and deleted again.

@@ -123,15 +123,15 @@ describe('connections and channels that are opened at the same time', () => {
     const user = ['bob', 'b'] as const;
     const connect = async (vhost: string): Promise<string> => {
       const raw = await open({ vhost, user, channel: false });
-      return raw.answer(100);
+      return (await raw.rest())[0] ?? 'is open';
     };
     const crowd = await Promise.all(Array.from({ length: 10 }, () => connect('crowd')));
-    expect(count(crowd, '(silence)')).toBe(3);
+    expect(count(crowd, 'is open')).toBe(3);
     expect(
       count(crowd, "access to vhost 'crowd' refused for user 'bob': connection limit (3) is reached"),
     ).toBe(7);
     const own = await Promise.all(Array.from({ length: 10 }, () => connect('own')));
-    expect(count(own, '(silence)')).toBe(2);
+    expect(count(own, 'is open')).toBe(2);
     expect(count(own, "connection refused for user 'bob': user connection limit (5) is reached")).toBe(8);
   });
 

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { runProbe } from './probe-run.ts';
+import { IN_REAL_TIME, runProbe } from './probe-run.ts';
 import { PROBES } from './probes/index.ts';
 import type { RabbitMq } from './rabbitmq.ts';
 import { startRabbitMq } from './rabbitmq.ts';
@@ -23,7 +23,7 @@ async function record(rabbit: RabbitMq, wanted: readonly string[]): Promise<void
   );
   for (const name of names) {
     try {
-      const answers = await runProbe(name, rabbit);
+      const answers = await runProbe(name, { ...rabbit, ...IN_REAL_TIME });
       recorded[name] = answers;
       process.stdout.write(`${name}\n${answers.map((answer) => `    ${answer}\n`).join('')}`);
     } catch (caught) {

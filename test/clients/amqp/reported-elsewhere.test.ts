@@ -194,8 +194,7 @@ it('a consumer with many unacknowledged messages does not block others on its co
   qos(2, 1);
   answers.push(await raw.consume('b.quick', 'other', {}, 2));
   for (let i = 0; i < 2; i++) raw.publish('b.quick', 'quick');
-  while (only(answers, 'deliver').length < 1002 && !['(silence)', 'EOF'].includes(answers.at(-1) ?? ''))
-    answers.push(await raw.answer());
+  while (only(answers, 'deliver').length < 1002 && answers.at(-1) !== 'EOF') answers.push(await raw.answer());
   answers.push(...(await raw.rest()));
   expect(answers.filter((text) => text.includes('/b.quick'))).toHaveLength(2);
   expect(answers.filter((text) => text.includes('/b.slow'))).toHaveLength(1000);

@@ -78,7 +78,7 @@ describe('settings', () => {
       const properties = { deliveryMode: 2 };
       for (let i = 0; i < 20; i++) ahead.publish('held', 'x'.repeat(50_000), { properties });
       ahead.send(2, 'channel.open', { reserved1: '' });
-      expect(await ahead.rest()).toEqual([]);
+      expect(await ahead.restWhileHeld(other)).toEqual([]);
       expect(await other.call(2, 'channel.open', { reserved1: '' })).toBe('channel.open-ok @2');
       server.faults.holdCommits = false;
       server.journal.commit();

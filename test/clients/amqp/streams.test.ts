@@ -165,6 +165,7 @@ describe('a stream', () => {
     await raw.call(1, 'tx.select', {});
     raw.publish('s', 'first', { properties: persistent });
     raw.publish('q', 'queued', { properties: persistent });
+    await raw.roundTrip();
     expect(await read(server.port, offset(text('first')))).toEqual([]);
     expect(await raw.call(1, 'tx.commit', {})).toBe('tx.commit-ok');
     expect(await read(server.port, offset(text('first')))).toEqual(['first']);
@@ -199,6 +200,12 @@ describe('x-delay to a stream', () => {
   const restarted = () =>
     startAmqpServer({ clock, journal: new MemoryJournal({ image: server.journal.image() }) });
 
+  /** Reads the stream once `last` is in it. A message that is due is appended in the background. */
+  async function readAfter(last: string): Promise<readonly string[]> {
+    await expect.poll(() => read(server.port, first)).toContain(last);
+    return read(server.port, first);
+  }
+
   async function delay(body: string, ms: number): Promise<void> {
     raw.publish('s', body, after(ms));
     expect(await raw.answer()).toMatch(/^basic\.ack/);
@@ -214,9 +221,9 @@ describe('x-delay to a stream', () => {
     clock.advance(4_900);
     expect(await read(server.port, first)).toEqual(['now']);
     clock.advance(200);
-    expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c']);
+    expect(await readAfter('c')).toEqual(['now', 'a', 'b', 'c']);
     clock.advance(4_000);
-    expect(await read(server.port, first)).toEqual(['now', 'a', 'b', 'c', 'late']);
+    expect(await readAfter('late')).toEqual(['now', 'a', 'b', 'c', 'late']);
   });
 
   it('keeps delayed messages across a restart, even if they became due meanwhile', ONE_NODE, async () => {
@@ -248,7 +255,7 @@ describe('x-delay to a stream', () => {
       [],
     ]);
     clock.advance(1_100);
-    expect([await raw.declare('q', { passive: true }), await read(server.port, first)]).toEqual([
+    expect([await raw.declare('q', { passive: true }), await readAfter('both')]).toEqual([
       'queue.declare-ok q 1 0',
       ['both'],
     ]);
@@ -276,7 +283,7 @@ describe('x-delay to a stream', () => {
     await fill([]);
     await delay('a', 1_000);
     clock.advance(1_100);
-    expect(await read(server.port, first)).toEqual(['a']);
+    expect(await readAfter('a')).toEqual(['a']);
   });
 
   it('is refused while the delay queue is missing, which the next start recreates', ONE_NODE, async () => {

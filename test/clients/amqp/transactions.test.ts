@@ -33,7 +33,7 @@ describe('a transaction', () => {
     const raw = await committing(server);
     server.faults.holdCommits = true;
     raw.send(1, 'tx.commit', {});
-    expect(await raw.rest()).toEqual([]);
+    expect(await raw.restWhileHeld()).toEqual([]);
     expect(counts(server)).toEqual([1, 0, 0]);
     const before = await startAmqpServer({ journal: new MemoryJournal({ image: server.journal.image() }) });
     expect(counts(before)).toEqual([1, 0, 0]);

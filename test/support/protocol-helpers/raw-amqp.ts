@@ -1,5 +1,7 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { quietTurns } from '../harness/turns.ts';
 import { encodeMethod, decodeMethod } from '../../../src/connectors/amqp/wire/method-codec.ts';
 import type { Method, MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
 import type { FieldTable, FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
@@ -97,14 +99,21 @@ const DEFAULTS = {
   },
 } as const;
 
-/** How long an answer may take, and how long silence is waited for. */
+/** A wait for an answer fails after this time. */
 const ANSWER_MS = 5_000;
-const SILENCE_MS = 150;
 /** A wait is counted in steps. A pause of this process, which often runs the broker too, then uses up only one of them. */
 const WAIT_STEPS = 10;
+/** A marker is a basic.cancel of this consumer tag, which no consumer has. The broker repeats the tag in its answer. */
+const MARKER = 'round-trip';
+/** The channel for markers that must not wait for the test's own channels. */
+const SPARE_CHANNEL = 9;
 
-interface Wait {
-  readonly resolve: (text: string) => void;
+interface OpenChannel {
+  /** The queue of each consumer, by its tag. */
+  readonly consumers: Map<string, string>;
+  /** The queues of the basic.consume commands that have no answer yet. */
+  readonly requested: string[];
+  awaitsMarker: boolean;
 }
 
 /**
@@ -118,18 +127,27 @@ export class RawAmqp {
   /** If set, it gets each method in place of `answer`, with the text of its content. */
   onMethod: ((channel: number, method: Method, content: string) => void) | undefined;
   readonly #answers: string[] = [];
-  readonly #waits: Wait[] = [];
+  #answerCount = 0;
+  readonly #waiting: (() => void)[] = [];
+  readonly #channels = new Map<number, OpenChannel>();
+  #isOpeningSpare = false;
+  #isClosing = false;
+  #lagMs = 0;
   #rest: Buffer = Buffer.alloc(0);
   #content: { method: Method; size: number; got: number; body: Buffer[]; properties: Properties } | undefined;
   #ended = false;
 
   private constructor(socket: Socket) {
     this.socket = socket;
-    socket.on('data', (chunk) => this.#onData(chunk));
+    socket.on('data', (chunk) => {
+      this.#onData(chunk);
+      this.#wake();
+    });
     socket.on('error', () => undefined);
     socket.on('close', () => {
       this.#ended = true;
       this.#say('EOF');
+      this.#wake();
     });
   }
 
@@ -157,9 +175,12 @@ export class RawAmqp {
       readonly heartbeat?: number;
       /** User and password; `guest` for both. */
       readonly user?: readonly [string, string];
+      /** For RabbitMQ, whose queues may deliver and confirm after a round trip has ended. Each round trip then also waits this long. */
+      readonly lagMs?: number | undefined;
     } = {},
   ): Promise<RawAmqp> {
     const raw = await RawAmqp.dial(port, options.host);
+    raw.#lagMs = options.lagMs ?? 0;
     raw.write(Buffer.from('AMQP\x00\x00\x09\x01', 'latin1'));
     await raw.answer();
     raw.login({
@@ -210,6 +231,9 @@ export class RawAmqp {
   }
 
   send<N extends MethodName>(channel: number, name: N, args: MethodArgs<N>): void {
+    const method = { name, args } as Method;
+    if (method.name === 'basic.consume' && !method.args.nowait)
+      this.#channels.get(channel)?.requested.push(method.args.queue);
     this.write(methodFrame(channel, name, args));
   }
 
@@ -277,43 +301,116 @@ export class RawAmqp {
     return this.call(channel, 'basic.get', { ticket: 0, queue, noAck });
   }
 
-  /** The next answer; `(silence)` when none comes in time. */
-  answer(waitMs = ANSWER_MS): Promise<string> {
-    const [first] = this.#answers;
-    if (first !== undefined) {
-      this.#answers.shift();
-      return Promise.resolve(first);
-    }
-    if (this.#ended) return Promise.resolve('EOF');
-    return new Promise((resolve) => {
-      let steps = 0;
-      const timer = setInterval(
-        () => {
-          if (++steps < WAIT_STEPS) return;
-          this.#waits.splice(this.#waits.indexOf(wait), 1);
-          wait.resolve('(silence)');
-        },
-        Math.ceil(waitMs / WAIT_STEPS),
-      );
-      const wait: Wait = {
-        resolve: (text) => {
-          clearInterval(timer);
-          resolve(text);
-        },
-      };
-      this.#waits.push(wait);
-    });
+  /** The next answer. It fails if none comes in time. */
+  async answer(waitMs = ANSWER_MS): Promise<string> {
+    // The check takes the answer, because another call may be waiting too.
+    let next: string | undefined;
+    await this.#until(
+      'an answer',
+      () => (next ??= this.#answers.shift()) !== undefined || this.#ended,
+      waitMs,
+    );
+    return next ?? 'EOF';
   }
 
-  /** Everything that comes until nothing comes for a while. */
-  async rest(silenceMs = SILENCE_MS): Promise<readonly string[]> {
-    const all: string[] = [];
-    for (;;) {
-      const next = await this.answer(silenceMs);
-      if (next === '(silence)') return all;
-      all.push(next);
-      if (next === 'EOF') return all;
+  /** The answers up to and including `last`, or up to the end of the connection. */
+  async answersThrough(last: string): Promise<readonly string[]> {
+    const all = [await this.answer()];
+    while (all.at(-1) !== last && all.at(-1) !== 'EOF') all.push(await this.answer());
+    return all;
+  }
+
+  /**
+   * Resolves when the broker has done what this connection has sent, and has delivered what its consumers are due. The answers stay
+   * to be taken. It does not wait for the commands of other connections, so make a round trip on those first.
+   */
+  async roundTrip(): Promise<void> {
+    await this.#askChannels();
+    // A delivery or an acknowledgement can free credit for further deliveries.
+    for (let before = -1; before !== this.#answerCount;) {
+      before = this.#answerCount;
+      await (this.#lagMs > 0 ? sleep(this.#lagMs) : quietTurns(1));
+      await this.#askChannels();
     }
+  }
+
+  /** Makes a round trip, and takes all answers. */
+  async rest(): Promise<readonly string[]> {
+    await this.roundTrip();
+    return this.#answers.splice(0);
+  }
+
+  /**
+   * Like `rest`, for a broker in this process whose commits or publishes are held, so that a channel would not answer. The round trips
+   * use a spare channel. If the broker no longer reads this connection, they use that of `via`.
+   */
+  async restWhileHeld(via: RawAmqp = this): Promise<readonly string[]> {
+    // The first marker follows the test's commands, and the second follows what the broker wrote after them.
+    for (let round = 0; round < 2; round++) {
+      await via.#askSpareChannel();
+      await quietTurns(2);
+    }
+    return this.#answers.splice(0);
+  }
+
+  /**
+   * A passive declaration waits for the channel's earlier publishes. That of a queue also asks the queue's leader, whose answer follows
+   * its deliveries. The marker waits for both.
+   */
+  async #askChannels(): Promise<void> {
+    const channels = [...this.#channels].filter(([number]) => number !== SPARE_CHANNEL);
+    if (channels.length === 0) return this.#askSpareChannel();
+    const passive = { passive: true, nowait: true };
+    for (const [number, { consumers }] of channels) {
+      this.send(number, 'exchange.declare', {
+        ...DEFAULTS.declareExchange,
+        ...passive,
+        exchange: 'amq.direct',
+      });
+      for (const queue of new Set(consumers.values()))
+        this.send(number, 'queue.declare', { ...DEFAULTS.declareQueue, ...passive, queue });
+    }
+    return this.#mark(channels.map(([number]) => number));
+  }
+
+  async #askSpareChannel(): Promise<void> {
+    if (!this.#channels.has(SPARE_CHANNEL)) {
+      this.#isOpeningSpare = true;
+      if (!this.#isClosing) this.send(SPARE_CHANNEL, 'channel.open', { reserved1: '' });
+      await this.#until('a spare channel', () => !this.#isOpeningSpare || this.#ended, ANSWER_MS);
+    }
+    await this.#mark([SPARE_CHANNEL]);
+  }
+
+  /** Waits until each channel has answered a marker or has closed. If the connection is closing, it waits for its end. */
+  #mark(numbers: readonly number[]): Promise<void> {
+    for (const number of numbers) {
+      const channel = this.#channels.get(number);
+      if (channel === undefined) continue;
+      channel.awaitsMarker = true;
+      this.send(number, 'basic.cancel', { consumerTag: MARKER, nowait: false });
+    }
+    const isAnswered = (): boolean => !this.#channels.values().some(({ awaitsMarker }) => awaitsMarker);
+    return this.#until('a marker', () => this.#ended || (!this.#isClosing && isAnswered()), ANSWER_MS);
+  }
+
+  async #until(what: string, isDone: () => boolean, waitMs: number): Promise<void> {
+    if (isDone()) return;
+    let steps = 0;
+    const timer = setInterval(
+      () => {
+        steps++;
+        this.#wake();
+      },
+      Math.ceil(waitMs / WAIT_STEPS),
+    );
+    while (!isDone() && steps < WAIT_STEPS) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    clearInterval(timer);
+    if (!isDone()) throw new Error(`Timed out waiting for ${what} from the AMQP broker`);
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
   }
 
   async close(): Promise<void> {
@@ -356,7 +453,7 @@ export class RawAmqp {
         method.name === 'basic.return'
       ) {
         this.#content = { method, size: -1, got: 0, body: [], properties: {} };
-      } else {
+      } else if (!this.#track(channel, method)) {
         this.#report(channel, method, '');
         if (method.name === 'channel.close') this.send(channel, 'channel.close-ok', {});
         if (method.name === 'connection.close') this.send(0, 'connection.close-ok', {});
@@ -381,9 +478,34 @@ export class RawAmqp {
     else this.#say(`${describeMethod(method)}${channel > 1 ? ` @${String(channel)}` : ''}${content}`);
   }
 
+  /** Keeps track of the open channels and their consumers. Returns true if the method answers a round trip. */
+  #track(number: number, { name, args }: Method): boolean {
+    const channel = this.#channels.get(number);
+    if (name === 'channel.open-ok') {
+      this.#channels.set(number, { consumers: new Map(), requested: [], awaitsMarker: false });
+      if (number !== SPARE_CHANNEL || !this.#isOpeningSpare) return false;
+      this.#isOpeningSpare = false;
+      return true;
+    }
+    if (name === 'basic.cancel-ok' && args.consumerTag === MARKER && channel !== undefined) {
+      channel.awaitsMarker = false;
+      return true;
+    }
+    if (name === 'basic.consume-ok') {
+      const queue = channel?.requested.shift();
+      if (queue !== undefined) channel?.consumers.set(args.consumerTag, queue);
+    }
+    if (name === 'basic.cancel' || name === 'basic.cancel-ok') channel?.consumers.delete(args.consumerTag);
+    if (name === 'channel.close' || name === 'channel.close-ok') this.#channels.delete(number);
+    if (name === 'connection.close') {
+      this.#isClosing = true;
+      this.#channels.clear();
+    }
+    return false;
+  }
+
   #say(text: string): void {
-    const wait = this.#waits.shift();
-    if (wait === undefined) this.#answers.push(text);
-    else wait.resolve(text);
+    this.#answers.push(text);
+    this.#answerCount++;
   }
 }

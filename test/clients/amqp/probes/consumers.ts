@@ -1,6 +1,6 @@
 import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
 import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { each, reopened, wait } from './probe.ts';
+import { each, reopened } from './probe.ts';
 import type { Probe } from './probe.ts';
 
 const SINGLE = { arguments: table({ 'x-single-active-consumer': true }) };
@@ -96,9 +96,10 @@ export const CONSUMERS_PROBES: Readonly<Record<string, Probe>> = {
     const two = await another();
     const answers = [await two.consume('p.sacc', 'theirs'), await one.consume('p.sacc', 'ours')];
     one.publish('p.sacc', '1');
+    await one.roundTrip();
     answers.push(...(await two.rest()), ...(await one.rest()));
     await two.close();
-    return [...answers, ...(await one.rest())];
+    return [...answers, await one.answer(), ...(await one.rest())];
   },
   'exclusive and single active consumers': async (one, { another }) => {
     await one.declare('p.exc');
@@ -125,7 +126,7 @@ export const CONSUMERS_PROBES: Readonly<Record<string, Probe>> = {
       () => one.declare('p.sacb', { arguments: table({ 'x-single-active-consumer': false }) }),
       () => one.declare('p.sacb', SINGLE),
     ]),
-  'queues that expire': async (one) => {
+  'queues that expire': async (one, { wait }) => {
     const expires = { arguments: table({ 'x-expires': 1200 }) };
     const passive = (): Promise<string> => one.declare('p.exp', { passive: true });
     const answers = [await one.declare('p.exp', expires)];

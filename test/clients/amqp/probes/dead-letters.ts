@@ -1,6 +1,6 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { headers, list, text, until, wait } from './probe.ts';
+import { counted, headers, list, text, until } from './probe.ts';
 import type { Probe } from './probe.ts';
 
 /** The routing and the headers of dead letters. */
@@ -59,7 +59,7 @@ export const DEAD_LETTERS_PROBES: Readonly<Record<string, Probe>> = {
     }
     return answers;
   },
-  'dead letters: the time to live starts again in the next queue': async (one) => {
+  'dead letters: the time to live starts again in the next queue': async (one, { wait }) => {
     await one.declare('p.t2.end');
     await one.declare('p.t2.b', {
       arguments: table({
@@ -77,10 +77,8 @@ export const DEAD_LETTERS_PROBES: Readonly<Record<string, Probe>> = {
     });
     one.publish('p.t2.a', 'x');
     await wait(400);
-    const answers = [
-      await one.declare('p.t2.b', { passive: true }),
-      await one.declare('p.t2.end', { passive: true }),
-    ];
+    const answers = [await counted(one, 'p.t2.b', 1), await one.declare('p.t2.end', { passive: true })];
+    await wait(700);
     return [...answers, await until(one, 'p.t2.end')];
   },
   'a dead-letter exchange that is not there': async (one) => {

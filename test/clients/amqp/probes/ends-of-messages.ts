@@ -59,11 +59,11 @@ export const ENDS_OF_MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
     answers.push(await until(one, 'p.dl'));
     return answers;
   },
-  'dead letters that go round': async (one) => {
+  'dead letters that go round': async (one, { wait }) => {
     const around = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'p.cyc' };
     await one.declare('p.cyc', { arguments: table({ ...around, 'x-message-ttl': 30 }) });
     one.publish('p.cyc', 'dropped');
-    await new Promise((resolve) => setTimeout(resolve, 150));
+    await wait(150);
     const answers = [await one.get('p.cyc')];
     await one.declare('p.cyr', {
       arguments: table({ 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'p.cyr' }),
@@ -76,7 +76,7 @@ export const ENDS_OF_MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
     answers.push(await until(one, 'p.cyr', false));
     return answers;
   },
-  'time to live': async (one) => {
+  'time to live': async (one, { wait }) => {
     await one.declare('p.ttl0', { arguments: table({ 'x-message-ttl': 0 }) });
     await one.declare('p.ttl30', { arguments: table({ 'x-message-ttl': 30 }) });
     await one.declare('p.ttlm');
@@ -84,7 +84,7 @@ export const ENDS_OF_MESSAGES_PROBES: Readonly<Record<string, Probe>> = {
     one.publish('p.ttl30', 'x');
     one.publish('p.ttlm', 'x', { properties: { expiration: '30' } });
     one.publish('p.ttlm', 'stays');
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    await wait(200);
     return [
       await one.get('p.ttl0'),
       await one.get('p.ttl30'),

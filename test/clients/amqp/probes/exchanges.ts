@@ -17,7 +17,7 @@ export const EXCHANGES_PROBES: Readonly<Record<string, Probe>> = {
       () => one.bind('p.h2', 'p.hash', '2'),
     ]);
     for (let i = 0; i < 60; i++) one.publish(`key.${String(i)}`, 'x', { exchange: 'p.hash' });
-    await one.rest();
+    await one.roundTrip();
     const counts: number[] = [];
     for (const queue of ['p.h1', 'p.h2']) {
       const declared = await one.declare(queue);

@@ -61,27 +61,27 @@ export const FRAMES_PROBES: Readonly<Record<string, Probe>> = {
   'answers that nobody waits for': async (_one, { port }) => [
     await onOwnConnection(port, async (two) => {
       two.send(1, 'channel.close-ok', {});
-      return two.answer(300);
+      return two.answer();
     }),
     await onOwnConnection(port, async (two) => {
       two.send(1, 'channel.flow-ok', { active: true });
-      return two.answer(300);
+      return two.answer();
     }),
     await onOwnConnection(port, async (two) => {
       two.send(1, 'basic.cancel-ok', { consumerTag: 't' });
-      return two.answer(300);
+      return two.answer();
     }),
     await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.open', { virtualHost: '/', reserved1: '', reserved2: false });
-      return two.answer(300);
+      return two.answer();
     }),
     await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.tune-ok', { channelMax: 10, frameMax: 131_072, heartbeat: 0 });
-      return two.answer(300);
+      return two.answer();
     }),
     await onOwnConnection(port, async (two) => {
       two.send(0, 'connection.secure-ok', { response: Buffer.from('x') });
-      return two.answer(300);
+      return two.answer();
     }),
   ],
   'what is sent without a wish for an answer': async (one) => {

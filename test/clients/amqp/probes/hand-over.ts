@@ -33,6 +33,7 @@ export const HAND_OVER_PROBES: Readonly<Record<string, Probe>> = {
     for (const body of ['1', '2']) one.publish('p.sach', body);
     answers.push(...(await one.rest()), await closeChannel(one, 2), ...(await two.rest()));
     one.publish('p.sach', '3');
+    await one.roundTrip();
     answers.push(...(await two.rest()));
     await two.close();
     return answers;
@@ -43,6 +44,7 @@ export const HAND_OVER_PROBES: Readonly<Record<string, Probe>> = {
     await qos(one, 1);
     const answers = [await one.consume('p.sacn', 'first'), await two.consume('p.sacn', 'second')];
     for (const body of ['1', '2']) two.publish('p.sacn', body);
+    await two.roundTrip();
     answers.push(await one.answer());
     one.send(1, 'basic.nack', { deliveryTag: 1, multiple: false, requeue: true });
     answers.push(await one.answer(), ...(await two.rest()));

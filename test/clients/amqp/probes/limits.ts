@@ -11,8 +11,8 @@ async function freshVhost({ manage }: ProbeTools, name: string): Promise<void> {
 /** The answer to connection.open when it refuses, else `open`; and the connection. */
 async function opened(more: ProbeTools, options: Parameters<ProbeTools['another']>[0]) {
   const raw = await more.another({ ...options, channel: false });
-  const answer = await raw.answer(100);
-  return { raw, answer: answer === '(silence)' ? 'open' : answer };
+  const [answer = 'open'] = await raw.rest();
+  return { raw, answer };
 }
 
 const channels = async (raw: RawAmqp, ...numbers: number[]): Promise<string[]> => {
@@ -87,7 +87,7 @@ export const LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     const user = ['p.luch', 'p'] as const;
     const first = await more.another({ user });
     const second = await more.another({ user });
-    answers.push(...(await channels(first, 2)), await first.answer(100));
+    answers.push(...(await channels(first, 2)), await first.answer());
     await more.manage('PUT', 'user-limits/p.luch/max-channels', { value: -1 });
     const third = await more.another({ user });
     answers.push(...(await channels(third, 2, 3)));

@@ -146,7 +146,7 @@ export const PERMISSIONS_PROBES: Readonly<Record<string, Probe>> = {
       { user: ['p.in', 'p'], vhost: 'p.others' },
     ] as const) {
       const raw = await more.another({ ...options, channel: false });
-      answers.push(await raw.answer(2_000));
+      answers.push(await raw.answer());
       await raw.close();
     }
     return answers;
@@ -174,7 +174,7 @@ export const PERMISSIONS_PROBES: Readonly<Record<string, Probe>> = {
     bob.send(0, 'connection.close-ok', {});
     await bob.close();
     const again = await more.another({ user: ['p.bobd', 'p'], channel: false });
-    answers.push(await again.answer(2_000));
+    answers.push(await again.answer());
     await again.close();
 
     return answers;

@@ -10,6 +10,8 @@ export interface ProbeTools {
   readonly another: (options?: Parameters<typeof RawAmqp.open>[1]) => Promise<RawAmqp>;
   /** A request to the management API; gives the status. */
   readonly manage: (method: string, path: string, input?: unknown) => Promise<string>;
+  /** Lets time pass for the broker, after the publishes on channel 1 of the first connection. */
+  readonly wait: (ms: number) => Promise<void>;
   readonly port: number;
 }
 
@@ -40,7 +42,11 @@ export async function until(one: RawAmqp, queue: string, noAck = true): Promise<
   return 'nothing came';
 }
 
-export const wait = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+/** Makes a round trip. Returns the first answer, or `(silence)` if the broker has not objected. */
+export async function objection(one: RawAmqp): Promise<string> {
+  return (await one.rest())[0] ?? '(silence)';
+}
+
 export const text = (value: string): FieldValue => ({ tag: 'S', value: Buffer.from(value) });
 export const list = (...values: string[]): FieldValue => ({ tag: 'A', value: values.map(text) });
 export const headers = (values: Readonly<Record<string, FieldValue>>) => ({

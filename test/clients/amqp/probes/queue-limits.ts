@@ -1,5 +1,5 @@
 import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { until, wait } from './probe.ts';
+import { until } from './probe.ts';
 import type { Probe } from './probe.ts';
 
 /** The length limits, priorities and lifetimes of queues. */
@@ -27,7 +27,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     const answers = [await one.call(1, 'confirm.select', { nowait: false })];
     one.publish('p.ml0', 'x');
     answers.push(await one.answer());
-    await wait(50);
+    await one.roundTrip();
     answers.push(await one.get('p.ml0'), await one.declare('p.ml0', { passive: true }));
     return answers;
   },
@@ -67,7 +67,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     await one.declare('p.gbc', { passive: true });
     one.send(1, 'basic.reject', { deliveryTag: 1, requeue: true });
     answers.push(await one.answer());
-    await wait(50);
+    await one.roundTrip();
     answers.push(await one.declare('p.gbc', { passive: true }));
     return answers;
   },
@@ -129,7 +129,7 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     one.publish('p.pr0', 'b', { properties: { priority: 9 } });
     return [...answers, await one.get('p.pr0'), await one.get('p.pr0')];
   },
-  'expired while it waited for its acknowledgement': async (one) => {
+  'expired while it waited for its acknowledgement': async (one, { wait }) => {
     await one.declare('p.ew');
     one.publish('p.ew', 'x', { properties: { expiration: '100' } });
     const answers = [await one.get('p.ew', false)];
@@ -137,12 +137,12 @@ export const QUEUE_LIMITS_PROBES: Readonly<Record<string, Probe>> = {
     one.send(1, 'basic.reject', { deliveryTag: 1, requeue: true });
     return [...answers, await one.get('p.ew')];
   },
-  'expiration 0 without and with a consumer': async (one) => {
+  'expiration 0 without and with a consumer': async (one, { wait }) => {
     await one.declare('p.e0');
     one.publish('p.e0', 'nobody', { properties: { expiration: '0' } });
     await wait(50);
     const answers = [await one.get('p.e0'), await one.consume('p.e0', 't', { noAck: true })];
     one.publish('p.e0', 'somebody', { properties: { expiration: '0' } });
-    return [...answers, await one.answer(2000)];
+    return [...answers, await one.answer()];
   },
 };

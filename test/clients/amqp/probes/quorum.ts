@@ -15,7 +15,7 @@ const remove = (one: RawAmqp, queue: string): Promise<string> =>
 /** A queue's first message: an election may still be under way. */
 async function ready(one: RawAmqp, queue: string, body: string): Promise<void> {
   one.publish(queue, body, { properties: { deliveryMode: 2 } });
-  await new Promise((resolve) => setTimeout(resolve, 200));
+  await one.roundTrip();
 }
 
 /** Queues of type quorum. */

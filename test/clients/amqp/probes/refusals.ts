@@ -6,7 +6,7 @@ import {
   RawAmqp,
   table,
 } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { bindTo, reopened, each } from './probe.ts';
+import { bindTo, reopened, each, objection } from './probe.ts';
 import type { Probe } from './probe.ts';
 
 /** What is refused, and how: declarations, names, tags, frames out of order. Server-made names and times must not show. */
@@ -137,7 +137,7 @@ export const REFUSALS_PROBES: Readonly<Record<string, Probe>> = {
     const answers: string[] = [];
     for (const properties of [{ headers: table({ CC: 'x' }) }, { deliveryMode: 3 }]) {
       one.publish('p.cc', 'x', { properties });
-      answers.push(await one.answer());
+      answers.push(await objection(one));
       await reopened(one);
     }
     return answers;
@@ -162,7 +162,7 @@ export const REFUSALS_PROBES: Readonly<Record<string, Probe>> = {
       },
       async () => {
         one.send(1, 'basic.ack', { deliveryTag: 0, multiple: true });
-        return one.answer(100);
+        return objection(one);
       },
     ]),
   'ack twice and out of order': async (one) => {

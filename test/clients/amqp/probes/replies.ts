@@ -15,6 +15,14 @@ async function replyName(one: RawAmqp): Promise<string> {
   return /replyTo=([^,}]+)/.exec(request)?.[1] ?? request;
 }
 
+/** What `one` gets before a reply that `two` sends now, which takes the same way between nodes as its earlier ones. */
+async function beforeMarker(one: RawAmqp, two: RawAmqp, name: string): Promise<readonly string[]> {
+  two.publish(name, 'marker');
+  const answers = [await one.answer()];
+  while (!/"marker"$|^EOF$/.test(answers.at(-1) ?? '')) answers.push(await one.answer());
+  return answers.filter((answer) => !answer.endsWith('"marker"'));
+}
+
 /** The answers with the generated names masked. */
 function masked(answers: readonly string[]): readonly string[] {
   // RabbitMQ's names are base64 and may hold "/".
@@ -51,9 +59,9 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
     answers.push(...(await two.rest()));
     answers.push(await two.call(1, 'confirm.select', { nowait: false }));
     two.publish(name, 'confirmed', { properties: { deliveryMode: 2 } });
-    answers.push(...(await two.rest()), ...(await one.rest()));
+    answers.push(...(await two.rest()), await one.answer(), ...(await one.rest()));
     two.publish(name, 'mandatory', { mandatory: true });
-    answers.push(...(await two.rest()), ...(await one.rest()));
+    answers.push(...(await two.rest()), await one.answer(), ...(await one.rest()));
     two.publish(`${name}x`, 'wrong name', { mandatory: true });
     answers.push(...(await two.rest()), ...(await one.rest()));
     one.send(1, 'channel.close', { replyCode: 200, replyText: '', failedClassId: 0, failedMethodId: 0 });
@@ -121,7 +129,9 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
     const answers = [await one.answer(), await two.get('p.drtcc')];
     await two.call(1, 'tx.select', {});
     two.publish(name, 'at once?');
-    answers.push(...(await one.rest()), await two.call(1, 'tx.commit', {}), ...(await one.rest()));
+    await two.roundTrip();
+    answers.push(...(await one.rest()), await two.call(1, 'tx.commit', {}));
+    answers.push(await one.answer(), ...(await one.rest()));
     await two.close();
     return masked(answers);
   },
@@ -132,9 +142,10 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
     const answers = [await one.answer()];
     await reopened(one);
     answers.push(await consumeReplies(one));
+    const newName = await replyName(one);
     const two = await another();
     two.publish(name, 'to the one before');
-    answers.push(...(await one.rest()));
+    answers.push(...(await beforeMarker(one, two, newName)));
     await two.close();
     return masked(answers);
   },

@@ -71,7 +71,7 @@ export const REPORTS_PROBES: Readonly<Record<string, Probe>> = {
     const answers = [await one.consume('p.flood', 't')];
     one.send(1, 'basic.cancel', { consumerTag: 't', nowait: false });
     do answers.push(await one.answer());
-    while (!/^(basic\.cancel-ok|\(silence\)|EOF)/.test(answers.at(-1) ?? ''));
+    while (!/^(basic\.cancel-ok|EOF)/.test(answers.at(-1) ?? ''));
     const late = await one.rest();
     await one.call(1, 'channel.close', {
       replyCode: 200,

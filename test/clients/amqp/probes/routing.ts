@@ -1,6 +1,6 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { onOwnConnection, bindTo, each, headers, list, text, wait } from './probe.ts';
+import { onOwnConnection, bindTo, each, headers, list, text } from './probe.ts';
 import type { Probe } from './probe.ts';
 
 /** Exchanges, bindings and their names. */
@@ -33,7 +33,7 @@ export const ROUTING_PROBES: Readonly<Record<string, Probe>> = {
     await one.bind('p.ad.q', 'p.ad.inner', '');
     const answers = [await one.consume('p.ad.q', 't')];
     answers.push(await one.call(1, 'basic.cancel', { consumerTag: 't', nowait: false }));
-    await wait(100);
+    await one.roundTrip();
     return [
       ...answers,
       ...(await each(one, [

@@ -1,7 +1,7 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { each, text } from './probe.ts';
-import type { Probe } from './probe.ts';
+import type { Probe, ProbeTools } from './probe.ts';
 
 type Args = Parameters<typeof table>[0];
 
@@ -31,13 +31,13 @@ async function filled(one: RawAmqp, name: string, count: number): Promise<void> 
 
 /** What a new consumer gets, on a connection of its own. */
 async function read(
-  port: number,
+  another: ProbeTools['another'],
   queue: string,
   args: ReturnType<typeof offset>,
 ): Promise<readonly string[]> {
-  const two = await RawAmqp.open(port);
+  const two = await another();
   await qos(two, 10);
-  const answers = [await two.consume(queue, 't', args), ...(await two.rest(400))];
+  const answers = [await two.consume(queue, 't', args), ...(await two.rest())];
   await two.close();
   return answers;
 }
@@ -98,7 +98,7 @@ export const STREAMS_PROBES: Readonly<Record<string, Probe>> = {
     }
     return [...answers, await remove(one, 'p.sn')];
   },
-  'streams: where reading begins': async (one, { port }) => {
+  'streams: where reading begins': async (one, { another }) => {
     await filled(one, 'p.so', 4);
     const answers: string[] = [];
     for (const where of [
@@ -111,7 +111,7 @@ export const STREAMS_PROBES: Readonly<Record<string, Probe>> = {
       { tag: 'T', value: 1n } as const,
       text('1h'),
     ]) {
-      answers.push(...(await read(port, 'p.so', offset(where))));
+      answers.push(...(await read(another, 'p.so', offset(where))));
     }
     return [...answers, await remove(one, 'p.so')];
   },
@@ -119,15 +119,15 @@ export const STREAMS_PROBES: Readonly<Record<string, Probe>> = {
     await filled(one, 'p.sc', 5);
     const two = await another();
     await qos(two, 2);
-    const answers = [await two.consume('p.sc', 't', offset(text('first'))), ...(await two.rest(400))];
+    const answers = [await two.consume('p.sc', 't', offset(text('first'))), ...(await two.rest())];
     two.send(1, 'basic.ack', { deliveryTag: 2, multiple: true });
-    answers.push(...(await two.rest(400)));
+    answers.push(...(await two.rest()));
     two.send(1, 'basic.reject', { deliveryTag: 3, requeue: true });
-    answers.push(...(await two.rest(400)));
+    answers.push(...(await two.rest()));
     await two.close();
     const three = await another();
     await qos(three, 1);
-    answers.push(await three.consume('p.sc', 't', offset(text('first'))), ...(await three.rest(400)));
+    answers.push(await three.consume('p.sc', 't', offset(text('first'))), ...(await three.rest()));
     await three.close();
     return [...answers, await remove(one, 'p.sc')];
   },
@@ -140,12 +140,13 @@ export const STREAMS_PROBES: Readonly<Record<string, Probe>> = {
     for (const reader of readers) {
       await qos(reader, 10);
       await reader.consume('p.sx', 't');
+      await reader.roundTrip();
     }
-    await new Promise((resolve) => setTimeout(resolve, 300));
     one.publish('p.sx.a', 'live', { exchange: 'amq.topic', properties: { deliveryMode: 2 } });
+    await one.roundTrip();
     const answers = [];
     for (const reader of readers) {
-      answers.push(...(await reader.rest(500)));
+      answers.push(...(await reader.rest()));
       await reader.close();
     }
     return [...answers, await one.get('p.sxq'), await remove(one, 'p.sx')];

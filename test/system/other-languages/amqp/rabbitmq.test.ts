@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLIENT_SCENARIOS } from '../../../clients/amqp/client-scenarios.ts';
-import { runProbe } from '../../../clients/amqp/probe-run.ts';
+import { IN_REAL_TIME, runProbe } from '../../../clients/amqp/probe-run.ts';
 import recorded from '../../../clients/amqp/rabbitmq-3.10-answers.json' with { type: 'json' };
 import type { RabbitMq } from '../../../clients/amqp/rabbitmq.ts';
 import { rabbitMqInstalled, startRabbitMq } from '../../../clients/amqp/rabbitmq.ts';
@@ -21,7 +21,7 @@ describe.skipIf(!rabbitMqInstalled)('RabbitMQ itself', () => {
 
   for (const name of Object.keys(ANSWERS)) {
     it(name, async () => {
-      expect(await runProbe(name, rabbit)).toEqual(ANSWERS[name]);
+      expect(await runProbe(name, { ...rabbit, ...IN_REAL_TIME })).toEqual(ANSWERS[name]);
     });
   }
 });
