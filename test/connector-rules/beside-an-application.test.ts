@@ -1,18 +1,23 @@
 import { useBroker } from './support/brokers.ts';
 import { afterEach, describe, expect, it } from 'vitest';
 import { AdminApi } from '../support/protocol-helpers/admin-api.ts';
+import type { Driver } from './drivers/driver.ts';
 import { connect, depthOf, EACH_DRIVER, openQueue, takeAll } from './support/clients.ts';
 
 const HOUR_MS = 3_600_000;
 
 const broker = useBroker({ TEST_API_ENABLE: 'true', TRACE_ENABLE: 'true' });
+const healthy = useBroker();
 const api = (): AdminApi => new AdminApi(broker());
 const post = (route: string, body: object) => api().call('POST', `test/${route}`, body);
 
-/** Gives a call the time of a short wait in the broker, and expects it to have no answer then. */
-async function expectPending(call: Promise<unknown>): Promise<void> {
-  const pause = post('expect-no-message', { event: 'expired', timeoutMs: 50 }).then(() => 'pending');
-  expect(await Promise.race([call, pause])).toBe('pending');
+/** Expects that a call has no answer when a broker without faults has answered the same kinds of calls, which began later. */
+async function expectPending(call: Promise<unknown>, driver: Driver): Promise<void> {
+  const marker = openQueue(driver, healthy()).then(async ({ client, name }) => {
+    await client.send(name, 'marker', 'red');
+    return 'pending';
+  });
+  expect(await Promise.race([call, marker])).toBe('pending');
 }
 
 afterEach(() => post('reset', { keepResources: true }));
@@ -42,7 +47,7 @@ describe.each(EACH_DRIVER)('Testable beside an application: %s', (_, driver) => 
     await client.send(name, 'before', 'red');
     await post('outage', { mode: 'hang' });
     const calls = [client.send(name, 'during', 'red'), openQueue(driver, broker())];
-    await expectPending(Promise.race(calls));
+    await expectPending(Promise.race(calls), driver);
     expect(depthOf(broker(), channel)).toBe(1);
     await api().call('DELETE', 'test/outage');
     await Promise.all(calls);
@@ -54,7 +59,7 @@ describe.each(EACH_DRIVER)('Testable beside an application: %s', (_, driver) => 
     await post('faults', { channel: entry, kind: 'slow', operation: 'send', delayMs: HOUR_MS, count: 1 });
     const sending = client.send(name, 'slow', 'red');
     await expect.poll(() => depthOf(broker(), channel)).toBe(1);
-    await expectPending(sending);
+    await expectPending(sending, driver);
     await post('clock', { advanceMs: HOUR_MS });
     await sending;
     await client.send(name, 'fast', 'red');

@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, describe, expect, it } from 'vitest';
-import { amqp } from '../support/uniform-clients/amqp.ts';
+import { amqp, type AmqpClient } from '../support/uniform-clients/amqp.ts';
 import { native } from '../support/uniform-clients/native.ts';
 import { pubSub } from '../support/uniform-clients/pubsub.ts';
 import { sqs } from '../support/uniform-clients/sqs.ts';
@@ -13,7 +12,6 @@ const MIB = 1024 * 1024;
 const DISK_MIB = 256;
 const BODY_BYTES = 16 * 1024;
 const SENDS_MAX = 2_000;
-const HELD_BACK_MS = 2_000;
 
 const fault = smallDiskFault();
 if (fault !== undefined) console.log(`skipped: the full-disk tests, because ${fault}`);
@@ -87,13 +85,18 @@ describe.skipIf(fault !== undefined)('the disk is full', () => {
 /** Sends a message. Throws if it is refused with an error that is not retryable. */
 async function isStored(probe: Probe): Promise<boolean> {
   // A blocked AMQP connection holds publishes back instead of refusing them, as RabbitMQ's does.
-  const heldBack = probe.protocol === amqp ? [sleep(HELD_BACK_MS, false)] : [];
+  const connection = probe.protocol === amqp ? (probe.sender as AmqpClient).connection : undefined;
+  const heldBack = Promise.withResolvers<boolean>();
+  const onBlocked = (): void => heldBack.resolve(false);
+  connection?.on('blocked', onBlocked);
   try {
-    return await Promise.race([probe.send().then(() => true), ...heldBack]);
+    return await Promise.race([probe.send().then(() => true), heldBack.promise]);
   } catch (error) {
     // A broken connection is retryable too, but is no refusal.
     if (probe.protocol.isRetryable(error) && !/closed|ECONN|hang up/.test(String(error))) return false;
     throw error;
+  } finally {
+    connection?.off('blocked', onBlocked);
   }
 }
 

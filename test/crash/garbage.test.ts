@@ -174,22 +174,14 @@ async function exchange(probe: Probe, goOn: () => boolean): Promise<number> {
   return probe.history.counts.received;
 }
 
-/** Returns all that the server answers to `bytes`, until it closes or is silent for half a second. */
+/** Sends `bytes` and ends its side of the connection. Returns all that the server answers until it ends the other side. */
 function answerOf(port: number, bytes: Buffer): Promise<string> {
   return new Promise((resolve) => {
     let answer = '';
-    const socket = connect({ port, host: '127.0.0.1' }, () => socket.write(bytes));
-    let timer = setTimeout(() => socket.destroy(), 3000);
-    socket.on('data', (chunk) => {
-      answer += chunk.toString('latin1');
-      clearTimeout(timer);
-      timer = setTimeout(() => socket.destroy(), 500);
-    });
+    const socket = connect({ port, host: '127.0.0.1' }, () => socket.end(bytes));
+    socket.on('data', (chunk) => (answer += chunk.toString('latin1')));
     socket.on('error', () => undefined);
-    socket.on('close', () => {
-      clearTimeout(timer);
-      resolve(answer);
-    });
+    socket.on('close', () => resolve(answer));
   });
 }
 

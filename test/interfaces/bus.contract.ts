@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import type { Bus, BusStream, Member } from '../../src/cluster/contract.ts';
 import { BrokerError } from '../../src/core/errors.ts';
+import { untilHeldBack } from '../support/harness/turns.ts';
 
 /** Two members of one cluster, each with its bus. */
 export interface BusPair {
@@ -145,9 +146,11 @@ export function busContract(name: string, make: () => Promise<BusPair>): void {
         }
         stream.end();
       })();
-      // This round trip leaves time for any data that would be sent without credit.
-      await one.bus.request(two.self, 'none', Buffer.from(''), 5000).catch(() => undefined);
-      await new Promise((resolve) => setTimeout(resolve, 100));
+      two.bus.serve('echo', { request: async (_, body) => body });
+      await untilHeldBack(
+        () => written,
+        () => one.bus.request(two.self, 'echo', Buffer.from(''), 5000),
+      );
       expect(written).toBeLessThan(32);
       let read = 0;
       while ((await peer!.read()) !== undefined) read += 1;

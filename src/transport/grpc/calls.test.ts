@@ -6,6 +6,7 @@ import { gzipSync } from 'node:zlib';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
 import { allowInternalErrors } from '../../../test/support/harness/internal-errors.ts';
+import { untilHeldBack } from '../../../test/support/harness/turns.ts';
 import { SystemClock } from '../../base/clock.ts';
 import { silentLog } from '../../base/log.ts';
 import {
@@ -101,6 +102,15 @@ function session(): ClientHttp2Session {
 }
 
 const same = (value: Buffer): Buffer => value;
+
+/** A round trip on the client's connection. */
+function echoOn(one: Client): Promise<void> {
+  return new Promise((resolve, reject) => {
+    one.makeUnaryRequest('/t.T/echo', same, same, Buffer.alloc(1), (error) =>
+      error === null ? resolve() : reject(error),
+    );
+  });
+}
 
 function unary(method: string, request: Buffer, options: object = {}): Promise<Buffer> {
   return new Promise((resolve, reject) => {
@@ -322,27 +332,25 @@ describe('streams', () => {
   it('buffer little for a client that does not read, and report only sent messages as accepted', async () => {
     let accepted = 0;
     let call: ServerStreamCall<Bytes, Bytes> | undefined;
-    const over = new Promise<void>((resolve) => {
-      void serve({
-        list: (opened) => {
-          call = opened;
-          opened.on('close', resolve);
-          for (let turn = 0; turn < 100; turn++) {
-            if (!opened.write(Buffer.alloc(10_000), () => accepted++)) break;
-          }
-        },
-      }).then(() => {
-        const stream = client().makeServerStreamRequest<Buffer, Buffer>(
-          '/t.T/list',
-          same,
-          same,
-          Buffer.alloc(1),
-        );
-        stream.on('error', () => undefined);
-        setTimeout(() => stream.cancel(), 150);
-      });
+    const over = Promise.withResolvers<void>();
+    await serve({
+      list: (opened) => {
+        call = opened;
+        opened.on('close', over.resolve);
+        for (let turn = 0; turn < 100; turn++) {
+          if (!opened.write(Buffer.alloc(10_000), () => accepted++)) break;
+        }
+      },
     });
-    await over;
+    const reader = client();
+    const stream = reader.makeServerStreamRequest<Buffer, Buffer>('/t.T/list', same, same, Buffer.alloc(1));
+    stream.on('error', () => undefined);
+    await untilHeldBack(
+      () => accepted,
+      () => echoOn(reader),
+    );
+    stream.cancel();
+    await over.promise;
     expect(accepted).toBeGreaterThan(0);
     expect(accepted).toBeLessThan(40);
     expect(call?.write(Buffer.alloc(1))).toBe(false);
@@ -359,12 +367,16 @@ describe('streams', () => {
         opened.on('end', () => opened.end());
       },
     });
-    const stream = client().makeBidiStreamRequest<Buffer, Buffer>('/t.T/talk', same, same);
+    const writer = client();
+    const stream = writer.makeBidiStreamRequest<Buffer, Buffer>('/t.T/talk', same, same);
     stream.on('data', () => undefined);
     let written = 0;
     for (let turn = 0; turn < 80; turn++) stream.write(Buffer.alloc(100_000), () => written++);
     stream.end();
-    await new Promise((resolve) => setTimeout(resolve, 150));
+    await untilHeldBack(
+      () => written,
+      () => echoOn(writer),
+    );
     expect(received).toBe(0);
     expect(written).toBeLessThan(80);
     call?.resume();
@@ -441,7 +453,8 @@ describe('a connection', () => {
   it('serves what was sent before the peer knew of the drain', async () => {
     await serve({});
     const socket = await raw();
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    // The server's SETTINGS show that it has accepted the connection.
+    await once(socket, 'data');
     const chunks: Buffer[] = [];
     socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     const drained = listener.drain(5_000);

@@ -157,13 +157,13 @@ describe('HTTP listener', () => {
   });
 
   it('says when the peer is gone', async () => {
-    const gone = new Promise<void>((resolve) => {
-      void listen((exchange) => exchange.onPeerGone(resolve)).then(({ port }) => {
-        const socket = connect(port, '127.0.0.1', () => socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n'));
-        setTimeout(() => socket.destroy(), 50);
-      });
+    const gone = Promise.withResolvers<void>();
+    const { port } = await listen((exchange) => {
+      exchange.onPeerGone(gone.resolve);
+      socket.destroy();
     });
-    await gone;
+    const socket = connect(port, '127.0.0.1', () => socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n'));
+    await gone.promise;
   });
 
   it('drains: running calls end, connections close, new ones are refused', async () => {

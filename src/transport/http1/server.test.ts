@@ -3,6 +3,7 @@ import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { allowInternalErrors } from '../../../test/support/harness/internal-errors.ts';
+import { quietTurns } from '../../../test/support/harness/turns.ts';
 import { ManualClock, SystemClock } from '../../base/clock.ts';
 import type { Clock } from '../../base/clock.ts';
 import { silentLog } from '../../base/log.ts';
@@ -107,13 +108,13 @@ describe('HTTP/1.1 server', () => {
 
   it('answers pipelined requests in order, with one write for each tick', async () => {
     const waiting: HttpExchange[] = [];
-    const { port } = await serve((exchange) => void waiting.push(exchange));
+    const { port, served } = await serve((exchange) => void waiting.push(exchange));
     const peer = new Peer(port);
     peer.send(get('/0') + post('/1', 'body') + get('/2') + get('/3'));
     await expect.poll(() => waiting.length).toBe(4);
     for (const exchange of waiting.slice(1).reverse()) exchange.reply(200, [], exchange.url);
-    await new Promise((resolve) => setTimeout(resolve, 20));
-    expect(peer.got).toBe('');
+    await quietTurns(2);
+    expect(served[0]?.bytesWritten).toBe(0);
     waiting[0]?.reply(200, [], Buffer.from(waiting[0].url));
     await peer.sees('\r\n\r\n/3');
     expect(peer.got.match(/\r\n\r\n\/\d/g)).toEqual(['/0', '/1', '/2', '/3'].map((url) => `\r\n\r\n${url}`));
@@ -135,11 +136,14 @@ describe('HTTP/1.1 server', () => {
 
   it('stops reading at the pipelining limit, and continues when requests are answered', async () => {
     const waiting: HttpExchange[] = [];
-    const { port } = await serve((exchange) => void waiting.push(exchange), { limits: { pipelinedMax: 4 } });
+    const { port, served } = await serve((exchange) => void waiting.push(exchange), {
+      limits: { pipelinedMax: 4 },
+    });
     const peer = new Peer(port);
     peer.send(Array.from({ length: 10 }, (_, i) => get(`/${i}`)).join(''));
     await expect.poll(() => waiting.length).toBe(4);
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    expect(served[0]?.bytesRead).toBe(peer.socket.bytesWritten);
+    await quietTurns(2);
     expect(waiting).toHaveLength(4);
     for (let i = 0; i < 10; i++) {
       await expect.poll(() => waiting.length).toBeGreaterThan(i);
@@ -230,7 +234,7 @@ describe('HTTP/1.1 server', () => {
   it('answers a peer that has half-closed, and notifies the handlers that wait', async () => {
     const waiting: HttpExchange[] = [];
     let gone = 0;
-    const { port } = await serve((exchange) => {
+    const { port, served } = await serve((exchange) => {
       waiting.push(exchange);
       if (exchange.url === '/poll') exchange.onPeerGone(() => gone++);
     });
@@ -244,7 +248,7 @@ describe('HTTP/1.1 server', () => {
     const late = new Peer(port);
     late.socket.end(get('/late'));
     await expect.poll(() => waiting.length).toBe(3);
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await expect.poll(() => served[1]?.readableEnded).toBe(true);
     waiting[2]?.onPeerGone(() => gone++);
     expect(gone).toBe(2);
   });

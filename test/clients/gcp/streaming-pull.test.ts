@@ -6,12 +6,12 @@ import { StreamingPullRequestSchema } from '../../../src/connectors/gcp/wire/gen
 import { ManualClock } from '../../../src/base/clock.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { useServer } from '../../support/broker/server.ts';
+import { quietTurns, untilHeldBack } from '../../support/harness/turns.ts';
 import {
   connectClients,
   elapse,
   eventually,
   passing,
-  settled,
   subscriptionName,
   topicName,
   type Clients,
@@ -39,8 +39,11 @@ class Stream {
   readonly responses: Response[] = [];
   readonly ended: Promise<{ readonly code: number; readonly details: string } | undefined>;
   readonly #call = clients.subscriber.streamingPull();
+  readonly #subscription: string;
+  #keepAlives = 0;
 
-  constructor(first: object) {
+  constructor(first: { readonly subscription: string }) {
+    this.#subscription = first.subscription;
     this.#call.on('data', (response: Response) => this.responses.push(response));
     this.ended = new Promise((resolve) => {
       this.#call.on('error', (error: { code: number; details: string }) => resolve(error));
@@ -70,16 +73,28 @@ class Stream {
   }
 
   /**
-   * Checks that nothing more arrives after a second. The answer to a keep-alive follows anything
-   * that was still pending.
+   * Moves the clock by a second, and resolves when the deliveries that are due have arrived. The answer of the subscription's leader
+   * follows its deliveries to this node, and the answer to a keep-alive follows this node's to the client.
    */
-  async quiet(): Promise<void> {
+  async caughtUp(): Promise<void> {
+    const channel = channelName(`gcp.sub.${this.#subscription.split('/').at(-1)}`);
     clock.advance(1000);
-    for (let i = 0; i < 3; i++) {
-      const before = this.responses.length;
-      this.write({});
-      await eventually(() => this.responses.length > before);
+    await this.#keepAlive();
+    for (let before = -1; before < this.messages.length;) {
+      before = this.messages.length;
+      await server().broker.refresh([channel]);
+      await quietTurns(2);
+      await this.#keepAlive();
     }
+  }
+
+  /** The stream's first response has no messages either. */
+  async #keepAlive(): Promise<void> {
+    const expected = 1 + ++this.#keepAlives;
+    this.write({});
+    await eventually(
+      () => this.responses.filter((one) => one.receivedMessages.length === 0).length >= expected,
+    );
   }
 
   async cancel(): Promise<void> {
@@ -156,7 +171,7 @@ describe('StreamingPull', () => {
     const id = await backlog(10);
     const stream = open(id, { maxOutstandingMessages: 2 });
     await eventually(() => stream.messages.length === 2);
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages).toHaveLength(2);
     await acknowledge(id, [stream.ackIds[0] ?? '']);
     await eventually(() => stream.messages.length === 3);
@@ -164,7 +179,7 @@ describe('StreamingPull', () => {
     await eventually(() => stream.messages.length === 4);
     stream.write({ modifyDeadlineAckIds: [stream.ackIds[2]], modifyDeadlineSeconds: [0] });
     await eventually(() => stream.messages.length === 5);
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages).toHaveLength(5);
     await stream.cancel();
   });
@@ -174,7 +189,7 @@ describe('StreamingPull', () => {
     const stream = open(id, { maxOutstandingMessages: 1 });
     await eventually(() => stream.messages.length === 1);
     await elapse(clients, clock, 8_000);
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages).toHaveLength(1);
     await passing(clock, () => stream.messages.length === 2);
     await stream.cancel();
@@ -183,7 +198,7 @@ describe('StreamingPull', () => {
   it('stays within max_outstanding_bytes, but delivers a single larger message', async () => {
     const id = await backlog(6, 1000);
     const stream = open(id, { maxOutstandingBytes: 2500 });
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages.length).toBeGreaterThanOrEqual(2);
     expect(stream.messages.length).toBeLessThanOrEqual(3);
     const before = stream.messages.length;
@@ -193,7 +208,7 @@ describe('StreamingPull', () => {
 
     const large = await backlog(2, 5000);
     const other = open(large, { maxOutstandingBytes: 100 });
-    await other.quiet();
+    await other.caughtUp();
     expect(other.messages).toHaveLength(1);
     await acknowledge(large, other.ackIds);
     await eventually(() => other.messages.length === 2);
@@ -204,7 +219,7 @@ describe('StreamingPull', () => {
     const id = await backlog(2000);
     const stream = open(id, { maxOutstandingMessages: 5000 });
     await eventually(() => stream.messages.length === 1000);
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages).toHaveLength(1000);
     await acknowledge(id, stream.ackIds);
     await eventually(() => stream.messages.length === 2000);
@@ -229,7 +244,7 @@ describe('StreamingPull', () => {
     await publish(id, 1);
     await eventually(() => stream.messages.length === 2);
     await elapse(clients, clock, 58_000);
-    await stream.quiet();
+    await stream.caughtUp();
     expect(stream.messages).toHaveLength(2);
     clock.advance(1_500);
     await eventually(() => stream.messages.length === 3);
@@ -253,7 +268,7 @@ describe('StreamingPull', () => {
     await eventually(() => stream.messages.length === 2);
     await stream.cancel();
     const other = open(id);
-    await other.quiet();
+    await other.caughtUp();
     expect(other.messages).toEqual([]);
     await acknowledge(id, stream.ackIds);
     await publish(id, 1);
@@ -325,9 +340,13 @@ describe('StreamingPull', () => {
     call.write(Buffer.concat([Uint8Array.of(0, 0, 0, 0, message.length), message]));
     const inFlight = () => server().broker.queueStats(channelName(`gcp.sub.${id}`))?.inFlight ?? 0;
     await eventually(() => inFlight() > 0);
-    await settled(clients);
+    const roundTrip = async (): Promise<void> => {
+      await server().broker.refresh([channelName(`gcp.sub.${id}`)]);
+      await new Promise((resolve) => session.ping(resolve));
+    };
+    await untilHeldBack(inFlight, roundTrip);
     clock.advance(1000);
-    await settled(clients);
+    await untilHeldBack(inFlight, roundTrip);
     expect(inFlight()).toBeLessThan(20);
     call.resume();
     await eventually(() => inFlight() === 64, 60_000);

@@ -84,7 +84,7 @@ describe('a share group', () => {
   it('starts at the first record that is new enough for `by_duration`, also if that comes later', async () => {
     const { mq, wire, ann } = await start({ 'share.auto.offset.reset': 'by_duration:PT1H' });
     await produce(wire, 'orders', batchOf([{ timestamp: 1 }]));
-    expect(await ann.fetch({ maxWaitMs: 20 })).toBe('');
+    expect(await ann.fetch({ maxWaitMs: 0 })).toBe('');
     expect(await ann.progress()).toEqual({ startOffset: -1, lag: -1 });
     await mq.waitUntilIdle(PATIENT);
     await produce(wire, 'orders', batchOf([1, Date.now(), 1].map((timestamp) => ({ timestamp }))));

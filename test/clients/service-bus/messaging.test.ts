@@ -84,7 +84,8 @@ describe('a queue', () => {
     expect(messages.map((one) => one._rawAmqpMessage.bodyType)).toEqual(['value', 'sequence', 'data']);
     expect(bodies(messages).slice(0, 2)).toEqual(['text', [[1, 2], ['a']]]);
     expect(Buffer.alloc(100_000, 0xff).equals(messages[2]!.body)).toBe(true);
-    expect(await receiver.receiveMessages(5, { maxWaitTimeInMs: 20 })).toEqual([]);
+    await sender.sendMessages({ body: 'marker' });
+    expect((await next(receiver)).body).toBe('marker');
   });
 
   it('serves a processor while sends are in flight, in order', async () => {

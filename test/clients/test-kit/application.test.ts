@@ -14,6 +14,7 @@ import { serviceBus } from '../../support/uniform-clients/service-bus.ts';
 import { sns } from '../../support/uniform-clients/sns.ts';
 import { sqs } from '../../support/uniform-clients/sqs.ts';
 import { stomp } from '../../support/uniform-clients/stomp.ts';
+import { quietTurns } from '../../support/harness/turns.ts';
 import { connected } from '../kafka/kafka-server.ts';
 import { ORDERS, startKafkaKit } from '../kafka/kit-rig.ts';
 import { DAY, PATIENT, startKit } from './rig.ts';
@@ -116,7 +117,12 @@ describe('a slow receive', () => {
       const { id } = await mq.addFault({ channel, kind: 'slow', operation: 'receive', delayMs: DAY });
       const taking = (await client.consume(name, { prefetch: 0 })).take(1, 20_000);
       await expect.poll(() => mq.listFaults()[0]?.applied).toBeGreaterThan(0);
-      await mq.expectNoMessage({ event: 'delivered', timeoutMs: 20 });
+      // A receive without a fault begins later, and gets its message.
+      const other = await open(protocol);
+      await other.send('marker');
+      const consumer = await other.client.consume(other.name, { prefetch: 0 });
+      expect(await consumer.take(1, 20_000)).toHaveLength(1);
+      await mq.expectNoMessage({ event: 'delivered', body: 'one', ...NOW });
       mq.removeFault(id);
       expect(await taking).toHaveLength(1);
     },
@@ -132,7 +138,10 @@ it('answers the commit of an AMQP transaction slowly', async () => {
   await transaction.send(name, [{ body: 'one' }]);
   const commit = transaction.commit().then(() => 'answered');
   await mq.waitForMessage({ channel, ...PATIENT });
-  expect(await Promise.race([commit, mq.expectNoMessage({ count: 2, timeoutMs: 20 })])).toBeUndefined();
+  // The connection's other channel gets an answer that would follow that of the commit.
+  const marker = client.publisher.checkQueue(name).then(() => 'pending');
+  expect(await Promise.race([commit, marker])).toBe('pending');
+  await mq.expectNoMessage({ count: 2, ...NOW });
   mq.clearFaults();
   await commit;
 });
@@ -142,7 +151,9 @@ describe('an outage', () => {
     const { send } = await open(amqp);
     await mq.startOutage({ mode: 'hang' });
     const failure = expect(send('lost')).rejects.toThrow();
-    await mq.expectNoMessage({ timeoutMs: 20 });
+    // The broker runs in this process, and polls its sockets in each turn.
+    await quietTurns(3);
+    await mq.expectNoMessage(NOW);
     await mq.reset({ keepResources: true });
     await failure;
     await (await open(amqp)).send('next');

@@ -85,20 +85,13 @@ describe(`hostile input (seed ${SEED})`, () => {
     store.remove();
   });
 
-  /** Sends the bytes and reads what comes until the other side closes or nothing more happens. */
-  function send(port: number, bytes: Buffer): Promise<Buffer> {
+  /** Sends the bytes and ends its side of the connection. The broker ends the other side when it has read or refused them. */
+  function send(port: number, bytes: Buffer): Promise<void> {
     return new Promise((resolve) => {
-      const got: Buffer[] = [];
-      const socket = connect({ host: '127.0.0.1', port });
-      const end = (): void => {
-        socket.destroy();
-        resolve(Buffer.concat(got));
-      };
-      socket.setTimeout(300, end);
-      socket.on('data', (chunk: Buffer) => got.push(chunk));
-      socket.on('error', end);
-      socket.on('close', end);
-      socket.on('connect', () => socket.write(bytes));
+      const socket = connect({ host: '127.0.0.1', port }, () => socket.end(bytes));
+      socket.on('error', () => undefined);
+      socket.on('close', () => resolve());
+      socket.resume();
     });
   }
 

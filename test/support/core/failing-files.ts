@@ -1,3 +1,4 @@
+import { quietTurns } from '../harness/turns.ts';
 import type {
   DirectoryLock,
   DiskSpace,
@@ -13,6 +14,8 @@ export class FailingFiles implements FileLayer {
   #fills: { readonly code: string; left: number } | undefined;
   #syncs: { readonly code: string; left: number } | undefined;
   #held: (() => void)[] | undefined;
+  /** The calls that the layer below has not finished. */
+  #running = 0;
   /** The number of zero-filling writes. */
   fills = 0;
   /** The number of file syncs. */
@@ -55,6 +58,12 @@ export class FailingFiles implements FileLayer {
     for (const write of held) write();
   }
 
+  /** Resolves when no call is running and none has followed the last one. A held write does not count. */
+  async idle(): Promise<void> {
+    do await quietTurns(1);
+    while (this.#running > 0);
+  }
+
   heal(): void {
     this.releaseFills();
     this.#writes = undefined;
@@ -66,61 +75,79 @@ export class FailingFiles implements FileLayer {
   async open(path: string, mode: 'read' | 'write' | 'create'): Promise<StoreFile> {
     const error = mode === 'create' ? due(this.#opens) : undefined;
     if (error !== undefined) throw error;
-    const file = await this.#below.open(path, mode);
+    const file = await this.#counted(this.#below.open(path, mode));
     return {
       write: (buffers, offset, durable, done) => {
         const zeros = buffers.every((buffer) => buffer.every((byte) => byte === 0));
         const failed = due(zeros ? this.#fills : this.#writes);
         if (zeros) this.fills += 1;
         if (failed === undefined) {
-          const write = (): void => file.write(buffers, offset, durable, done);
+          const write = (): void => file.write(buffers, offset, durable, this.#counting(done));
           if (zeros && this.#held !== undefined) this.#held.push(write);
           else write();
           return;
         }
         const first = buffers[0] as Uint8Array;
-        file.write([first.subarray(0, first.length >> 1)], offset, false, () => done(failed));
+        file.write(
+          [first.subarray(0, first.length >> 1)],
+          offset,
+          false,
+          this.#counting(() => done(failed)),
+        );
       },
       sync: (done: Done) => {
         const failed = due(this.#syncs);
         this.syncs += 1;
-        if (failed === undefined) file.sync(done);
-        else setImmediate(done, failed);
+        if (failed === undefined) file.sync(this.#counting(done));
+        else setImmediate(this.#counting(done), failed);
       },
-      read: (target, offset) => file.read(target, offset),
-      truncate: (length) => file.truncate(length),
-      size: () => file.size(),
-      close: () => file.close(),
+      read: (target, offset) => this.#counted(file.read(target, offset)),
+      truncate: (length) => this.#counted(file.truncate(length)),
+      size: () => this.#counted(file.size()),
+      close: () => this.#counted(file.close()),
     };
   }
 
   makeDirectory(path: string): Promise<void> {
-    return this.#below.makeDirectory(path);
+    return this.#counted(this.#below.makeDirectory(path));
   }
 
   list(directory: string): Promise<string[]> {
-    return this.#below.list(directory);
+    return this.#counted(this.#below.list(directory));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.#below.rename(from, to);
+    return this.#counted(this.#below.rename(from, to));
   }
 
   remove(path: string): Promise<void> {
-    return this.#below.remove(path);
+    return this.#counted(this.#below.remove(path));
   }
 
   syncDirectory(directory: string): Promise<void> {
-    return this.#below.syncDirectory(directory);
+    return this.#counted(this.#below.syncDirectory(directory));
   }
 
   async space(directory: string): Promise<DiskSpace> {
-    const space = await this.#below.space(directory);
+    const space = await this.#counted(this.#below.space(directory));
     return this.freeBytes === undefined ? space : { ...space, freeBytes: this.freeBytes };
   }
 
   lock(directory: string): Promise<DirectoryLock> {
-    return this.#below.lock(directory);
+    return this.#counted(this.#below.lock(directory));
+  }
+
+  #counted<T>(call: Promise<T>): Promise<T> {
+    this.#running++;
+    return call.finally(() => this.#running--);
+  }
+
+  #counting(done: Done): Done {
+    this.#running++;
+    return (error) => {
+      this.#running--;
+      done(error);
+    };
   }
 }
 

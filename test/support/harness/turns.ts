@@ -15,3 +15,18 @@ export function runClockFast(
     if (!hasWaitingSlices()) clock.advance(stepMs);
   }, everyMs);
 }
+
+/**
+ * Repeats a round trip until `progress` has stayed the same during three in a row. A sender that has credit gets at least one window
+ * further with each round trip on its connection, so it is then held back.
+ */
+export async function untilHeldBack(
+  progress: () => number,
+  roundTrip: () => Promise<unknown>,
+): Promise<void> {
+  for (let unchanged = 0; unchanged < 3;) {
+    const before = progress();
+    await roundTrip();
+    unchanged = progress() === before ? unchanged + 1 : 0;
+  }
+}

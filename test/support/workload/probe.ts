@@ -31,6 +31,10 @@ export class Probe {
     if (creates) await this.#sender.create(this.name);
   }
 
+  get sender(): Client {
+    return this.#sender!;
+  }
+
   async send(): Promise<void> {
     const number = this.history.send();
     await this.#sender!.send(this.name, [{ body: this.history.bodyOf(number) }]);

@@ -122,13 +122,16 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
       dispatchMode,
       signal: leaving.signal,
     });
-    const isThere = (): boolean =>
-      nodes.broker.registry.list('amqp.queue').some(({ key }) => key.endsWith('idle'));
-    await new Promise((resolve) => setTimeout(resolve, 1_200));
-    expect(isThere()).toBe(true);
+    const isThere = (name: string): boolean =>
+      nodes.broker.registry.list('amqp.queue').some(({ key }) => key.endsWith(name));
+    // A queue that is declared later and lives twice as long shows when the first would have expired.
+    await elsewhere('marker');
+    await channel.assertQueue('marker', { expires: 1_000 });
+    await expect.poll(() => isThere('marker'), SOON).toBe(false);
+    expect(isThere('idle')).toBe(true);
     leaving.abort();
     await waiting;
-    await expect.poll(isThere, SOON).toBe(false);
+    await expect.poll(() => isThere('idle'), SOON).toBe(false);
   });
 
   it('reads a stream from its end, and from a time', async () => {

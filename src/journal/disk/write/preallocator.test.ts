@@ -22,10 +22,6 @@ afterEach(async () => {
   await store.dispose();
 });
 
-const letWritesRun = async (): Promise<void> => {
-  for (let i = 0; i < 20; i++) await new Promise((resolve) => setTimeout(resolve, 1));
-};
-
 function segmentBytes(): number {
   return store.read(store.names('segment-')[0] ?? '').length;
 }
@@ -64,7 +60,7 @@ describe('the zero fill ahead of small batches', () => {
     expect(files.fills).toBe(1);
     expect(await open.put('in front')).toBeDefined();
     const held = open.journal.append(entryOf('x'.repeat(MARGIN_BYTES * 2)), true);
-    await letWritesRun();
+    await files.idle();
     expect(open.committedBelow).toBeLessThan(held);
     files.releaseFills();
     await expect.poll(() => open.committedBelow).toBeGreaterThan(held);
@@ -78,7 +74,7 @@ describe('the zero fill ahead of small batches', () => {
     await open.put('first');
     let closed = false;
     const closing = open.journal.close().then(() => (closed = true));
-    await letWritesRun();
+    await files.idle();
     expect(closed).toBe(false);
     files.releaseFills();
     await closing;
@@ -98,7 +94,7 @@ describe('the zero fill ahead of small batches', () => {
     await open.put('first');
     files.failSyncs('EIO', 1);
     files.releaseFills();
-    await letWritesRun();
+    await files.idle();
     expect(await open.put('refused')).toBeUndefined();
     await expect(open.journal.flush()).rejects.toMatchObject({ kind: 'unavailable' });
   });
@@ -107,9 +103,9 @@ describe('the zero fill ahead of small batches', () => {
     store = new TestStore({ files, extentBytes: 64 * EXTENT_BYTES });
     const open = await store.open();
     for (let i = 0; i < 20; i++) await open.put('small');
-    await letWritesRun();
+    await files.idle();
     for (let i = 0; i < 40; i++) await open.put('x'.repeat(100_000));
-    await letWritesRun();
+    await files.idle();
     const before = files.fills;
     for (let i = 0; i < 40; i++) await open.put('x'.repeat(100_000));
     expect(files.fills).toBe(before);
