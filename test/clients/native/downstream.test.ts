@@ -105,7 +105,8 @@ describe('Get', () => {
       IsError: true,
       Error: TEXTS.requestUnknown,
     });
-    expect(await stream.get('d.go-on')).toMatchObject({ IsError: false });
+    await fill('d.go-on', 1);
+    expect(await stream.get('d.go-on')).toMatchObject({ IsError: false, Messages: [{}] });
     stream.end();
   });
 });
@@ -184,7 +185,9 @@ describe('settling', () => {
     const { TransactionId } = await stream.get('d.silent');
     stream.write({ RequestID: 'r', RequestTypeData: Downstream.ackAll, RefTransactionId: TransactionId });
     await until(() => stats('d.silent').inFlight === 0);
-    await stream.get('d.silent');
+    // This message is stored after the acknowledgement, so its delivery follows any answer to that.
+    await fill('d.silent', 1);
+    expect((await stream.get('d.silent')).Messages).toHaveLength(1);
     expect(stream.unsolicited).toEqual([]);
     stream.end();
   });
