@@ -104,9 +104,9 @@ function session(): ClientHttp2Session {
 const same = (value: Buffer): Buffer => value;
 
 /** A round trip on the client's connection. */
-function echoOn(one: Client): Promise<void> {
+function echoOn(one: Client, request: Buffer): Promise<void> {
   return new Promise((resolve, reject) => {
-    one.makeUnaryRequest('/t.T/echo', same, same, Buffer.alloc(1), (error) =>
+    one.makeUnaryRequest('/t.T/echo', same, same, request, (error) =>
       error === null ? resolve() : reject(error),
     );
   });
@@ -347,7 +347,7 @@ describe('streams', () => {
     stream.on('error', () => undefined);
     await untilHeldBack(
       () => accepted,
-      () => echoOn(reader),
+      () => echoOn(reader, Buffer.alloc(1)),
     );
     stream.cancel();
     await over.promise;
@@ -373,10 +373,8 @@ describe('streams', () => {
     let written = 0;
     for (let turn = 0; turn < 80; turn++) stream.write(Buffer.alloc(100_000), () => written++);
     stream.end();
-    await untilHeldBack(
-      () => written,
-      () => echoOn(writer),
-    );
+    // Later calls on the same connection carry twice as much.
+    for (let turn = 0; turn < 32; turn++) await echoOn(writer, Buffer.alloc(500_000));
     expect(received).toBe(0);
     expect(written).toBeLessThan(80);
     call?.resume();

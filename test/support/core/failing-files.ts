@@ -133,8 +133,9 @@ export class FailingFiles implements FileLayer {
     return this.freeBytes === undefined ? space : { ...space, freeBytes: this.freeBytes };
   }
 
-  lock(directory: string): Promise<DirectoryLock> {
-    return this.#counted(this.#below.lock(directory));
+  async lock(directory: string): Promise<DirectoryLock> {
+    const lock = await this.#counted(this.#below.lock(directory));
+    return { ...(lock.lease && { lease: lock.lease }), release: () => this.#counted(lock.release()) };
   }
 
   #counted<T>(call: Promise<T>): Promise<T> {

@@ -17,8 +17,8 @@ export function runClockFast(
 }
 
 /**
- * Repeats a round trip until `progress` has stayed the same during three in a row. A sender that has credit gets at least one window
- * further with each round trip on its connection, so it is then held back.
+ * Repeats a round trip on a sender's connection until `progress` has stayed the same during three in a row. It suits a sender that, with
+ * credit, gets further in each round trip. For one that reports its progress in bursts, send a larger marker behind its data.
  */
 export async function untilHeldBack(
   progress: () => number,

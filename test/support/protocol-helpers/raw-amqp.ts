@@ -100,7 +100,7 @@ const DEFAULTS = {
 } as const;
 
 /** A wait for an answer fails after this time. */
-const ANSWER_MS = 5_000;
+const ANSWER_MS = 30_000;
 /** A wait is counted in steps. A pause of this process, which often runs the broker too, then uses up only one of them. */
 const WAIT_STEPS = 10;
 /** A marker is a basic.cancel of this consumer tag, which no consumer has. The broker repeats the tag in its answer. */
