@@ -332,11 +332,11 @@ describe('streams', () => {
   it('buffer little for a client that does not read, and report only sent messages as accepted', async () => {
     let accepted = 0;
     let call: ServerStreamCall<Bytes, Bytes> | undefined;
-    const over = Promise.withResolvers<void>();
+    const over = Promise.withResolvers<undefined>();
     await serve({
       list: (opened) => {
         call = opened;
-        opened.on('close', over.resolve);
+        opened.on('close', () => over.resolve(undefined));
         for (let turn = 0; turn < 100; turn++) {
           if (!opened.write(Buffer.alloc(10_000), () => accepted++)) break;
         }

@@ -157,9 +157,9 @@ describe('HTTP listener', () => {
   });
 
   it('says when the peer is gone', async () => {
-    const gone = Promise.withResolvers<void>();
+    const gone = Promise.withResolvers<undefined>();
     const { port } = await listen((exchange) => {
-      exchange.onPeerGone(gone.resolve);
+      exchange.onPeerGone(() => gone.resolve(undefined));
       socket.destroy();
     });
     const socket = connect(port, '127.0.0.1', () => socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n'));

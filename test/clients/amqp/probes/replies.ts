@@ -130,8 +130,11 @@ export const REPLIES_PROBES: Readonly<Record<string, Probe>> = {
     await two.call(1, 'tx.select', {});
     two.publish(name, 'at once?');
     await two.roundTrip();
-    answers.push(...(await one.rest()), await two.call(1, 'tx.commit', {}));
-    answers.push(await one.answer(), ...(await one.rest()));
+    const early = await one.rest();
+    answers.push(...early, await two.call(1, 'tx.commit', {}));
+    // RabbitMQ 3.10 does not keep the reply until the commit.
+    if (early.length === 0) answers.push(await one.answer());
+    answers.push(...(await one.rest()));
     await two.close();
     return masked(answers);
   },
