@@ -5,7 +5,7 @@ import { repeatAlone, scaled, seedOr } from '../../support/harness/switches.ts';
 import { withoutStacks } from '../stacks.ts';
 import { PartitionedWorld } from './world.ts';
 
-/** A single seed may park no message, so even CI's tenth of these must be several. */
+/** A single seed may park no message, so even CI's share of these must be several. */
 const SEEDS = scaled(50);
 const FIRST_SEED = seedOr(1);
 const SEEDS_OF_A_BUG = 20;

@@ -16,7 +16,7 @@ export function seedOr(usual: number): number {
 }
 
 /** `npm run test:extended` runs the randomized tests at scale 1. */
-export const SCALE = numberOf('POLYMQ_TEST_SCALE', POLYMQ_TEST_SCALE ?? '0.1');
+export const SCALE = numberOf('POLYMQ_TEST_SCALE', POLYMQ_TEST_SCALE ?? '0.2');
 
 /** How many seeds, inputs or kills a test makes: the `full` number times POLYMQ_TEST_SCALE, and at least one. */
 export function scaled(full: number): number {
