@@ -83,7 +83,7 @@ export class ContentConditions {
   readonly strings: JsonStrings = { mayParse: true };
   /** A name in `attributes` for which a compared message has a property that the trace lacks. */
   untracedProperty: string | undefined;
-  /** Why `text` or a key was compared only with the raw bytes of a message. */
+  /** Why a key was compared only with the raw bytes of a message. */
   missingSchema: string | undefined;
   readonly #part: ChannelAddress['part'];
   readonly #query: MessageQuery;
@@ -169,8 +169,6 @@ export class ContentConditions {
     const certain = ofAttributes.filter((difference) => !DEFERRED.includes(difference));
     yield* certain;
     if (this.#findText?.(searched.body) === -1 && this.#findText(unescaped(searched.body)) === -1) {
-      if (certain.length === 0 && decoded?.schemaProblem?.schemaFailure === 'missing')
-        this.missingSchema ??= decoded.schemaProblem.problem;
       if (isCut || opaque.text) yield isCut ? UNDECODED : OPAQUE;
       else
         yield mayHoldText(searched.body, text ?? '')

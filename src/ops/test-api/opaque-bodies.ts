@@ -19,11 +19,11 @@ export function opaqueTo(
   { body: wantedBody }: Pick<MessageQuery, 'body'>,
   { body, isGuess, notes, schemaProblem }: DecodedBody,
 ): { readonly body: boolean; readonly text: boolean } {
-  // Numbers and the symbols of enums are not in the bytes as text. `ContentConditions` reports a text beside a missing schema.
+  // Numbers and the symbols of enums are not in the bytes as text.
   if (schemaProblem !== undefined && schemaProblem.schemaFailure !== 'missing')
     return { body: wantedBody !== null, text: true };
   // Binary data may hold any text: compressed, encrypted, or in another character set.
-  const text = isBinaryData(body) || isWrappedInBase64(body);
+  const text = schemaProblem !== undefined || isBinaryData(body) || isWrappedInBase64(body);
   const isByFieldNumber = isTable(wantedBody) && Object.keys(wantedBody).every((key) => /^\d+$/.test(key));
   const hasFailed = !isGuess && notes.length > 0;
   // A string stands for the whole body, so any other text simply differs from it. Null stands for a tombstone.

@@ -196,7 +196,9 @@ describe('waits and traces', () => {
       { key: Buffer.from('0000018bcfe56800', 'hex'), value: '' },
     );
     await mq.waitForMessage({ channel: ORDERS, count: 2, ...PATIENT });
-    await expect(mq.expectNoMessage({ ...NOW, text: 'A-102' })).rejects.toThrow('only its raw bytes');
+    await expect(mq.expectNoMessage({ ...NOW, text: 'A-102' })).rejects.toThrow(
+      /^Cannot know .*schema 77, which the registry does not have/,
+    );
     await mq.expectNoMessage({ ...NOW, attributes: { key: 42 } });
   });
 });
