@@ -251,7 +251,8 @@ export class OutgoingHttp {
       call.on('error', (error: NodeJS.ErrnoException) => {
         const allowed = error.code !== 'EBLOCKED';
         const stale = isKept && !isSent && { stale: true };
-        end({ kind: 'failed', reason: allowed ? reasonOf(error) : error.message, allowed, ...stale });
+        const place = mayUseProxy(url, this.#proxyEnv) ? addressOf(error) : '';
+        end({ kind: 'failed', reason: allowed ? reasonOf(error) + place : error.message, allowed, ...stale });
       });
       call.on('response', (answer) => {
         if (answer.statusCode === STATUS_LOOP && ownPorts && answer.headers[LOOP_HEADER] === ownPorts.via())
@@ -345,4 +346,9 @@ function reasonOf({
   statusCode,
 }: NodeJS.ErrnoException & { readonly statusCode?: number }): string {
   return statusCode === undefined ? (code ?? message) : `ERR_PROXY_TUNNEL: the proxy answered ${statusCode}`;
+}
+
+/** Tells a proxy that cannot be reached from an endpoint. */
+function addressOf({ address, port }: Error & { readonly address?: string; readonly port?: number }): string {
+  return address === undefined || port === undefined ? '' : ` at ${address} port ${port}`;
 }

@@ -7,6 +7,7 @@ import { createServer as createTcp, type AddressInfo, type Server } from 'node:n
 import { createServer as createTls } from 'node:tls';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { TestAuthority } from '../../../test/support/harness/certificates.ts';
+import { freePort } from '../../../test/support/harness/free-port.ts';
 import { proxyVariables, startProxy } from '../../../test/support/harness/proxy.ts';
 import { ManualClock } from '../../base/clock.ts';
 import { callRules } from './call-rules.ts';
@@ -49,7 +50,8 @@ async function setUp(
     noProxy = '',
     isOwnPort = false,
     server,
-  }: { noProxy?: string; isOwnPort?: boolean; server?: Server } = {},
+    proxyUrl,
+  }: { noProxy?: string; isOwnPort?: boolean; server?: Server; proxyUrl?: string } = {},
 ) {
   const proxy = await startProxy();
   const port = await listen(
@@ -57,7 +59,9 @@ async function setUp(
   );
   const clock = new ManualClock();
   const rules = callRules('ALLOW', allow, { has: () => isOwnPort, via: () => '1.1 test' });
-  const restore = setGlobalProxyFromEnv(proxyVariables(proxy.url.replace('//', '//ops:secret@'), noProxy));
+  const restore = setGlobalProxyFromEnv(
+    proxyVariables(proxyUrl ?? proxy.url.replace('//', '//ops:secret@'), noProxy),
+  );
   const http = new OutgoingHttp({
     ...rules,
     clock,
@@ -151,6 +155,12 @@ it('does not wait for a lookup beyond its time limit or an abort', async () => {
   clock.advance(30_000);
   expect(await aborted).toEqual({ kind: 'aborted' });
   expect(await late).toMatchObject({ kind: 'failed', unsent: true });
+});
+
+it.each(['http', 'https'])('names the address of a proxy that is down, for %s', async (scheme) => {
+  const port = await freePort();
+  const { post } = await setUp(scheme, 'loopback', { proxyUrl: `http://127.0.0.1:${port}` });
+  expect(await post('127.0.0.1')).toMatchObject({ reason: `ECONNREFUSED at 127.0.0.1 port ${port}` });
 });
 
 describe('a tunnel', () => {
