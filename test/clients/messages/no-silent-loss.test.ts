@@ -91,6 +91,14 @@ describe('send', () => {
     expect((await polymq('send latin --lines', 'café\n')).error).toBe('');
     expect((await polymq('receive latin -n 9')).out).toBe('café\n');
   });
+
+  it('says how many lines of standard input it has sent before it stopped', async () => {
+    const lines = Buffer.from(`${'fine\n'.repeat(2500)}caf\xe9`, 'latin1');
+    expect((await polymq('send stopped --lines', lines)).error).toMatch(
+      /Stopped after 2,?000 messages:.*:2501: /s,
+    );
+    expect(ready('stopped')).toBe(2000);
+  });
 });
 
 it("import lists a function's events that are neither SQS nor SNS", async () => {

@@ -23,6 +23,9 @@ interface Total {
   topic: SendResponse['topic'];
 }
 
+/** The broker has refused some messages of a request. */
+class Rejection extends CommandFailure {}
+
 /** Messages and characters of one call of the API. */
 const CALL_MESSAGES_MAX = 1000;
 const CALL_CHARACTERS_MAX = 8 * 1024 * 1024;
@@ -120,13 +123,20 @@ async function send(
     characters = 0;
     progress.show(total.sent, terminal.clock.now());
   };
-  for await (const one of bodies(terminal, message, options)) {
-    batch.push(one);
-    characters += one.body.length;
-    if (batch.length >= CALL_MESSAGES_MAX || characters >= CALL_CHARACTERS_MAX) await flush();
+  try {
+    for await (const one of bodies(terminal, message, options)) {
+      batch.push(one);
+      characters += one.body.length;
+      if (batch.length >= CALL_MESSAGES_MAX || characters >= CALL_CHARACTERS_MAX) await flush();
+    }
+    await flush();
+  } catch (error) {
+    // A rejection has its own count, which includes the accepted messages of its request.
+    if (!(error instanceof CommandFailure) || error instanceof Rejection || total.sent === 0) throw error;
+    throw new CommandFailure(error.code, [`Stopped after ${countOf(total.sent)}:`, ...error.lines]);
+  } finally {
+    progress.end();
   }
-  await flush();
-  progress.end();
   const { sent, subscribers, topic } = total;
   const json = { sent, ...(options.to === 'events' && { subscribers }), topic, ...warnings.json };
   terminal.out(`${options.json === true ? JSON.stringify(json) : summaryOf(total, channel, options)}\n`);
@@ -167,7 +177,7 @@ function throwIfRejected({ results }: SendResponse, before: number): void {
   const errors = results.flatMap((result) => ('error' in result ? [result.error] : []));
   if (errors.length === 0) return;
   const first = before + results.findIndex((result) => 'error' in result) + 1;
-  throw new CommandFailure(EXIT.failed, [
+  throw new Rejection(EXIT.failed, [
     `${errors.length} of ${before + results.length} messages were rejected, starting with message ${first}:`,
     ...new Set(errors),
   ]);
