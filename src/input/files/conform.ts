@@ -1,5 +1,11 @@
 import type * as v from 'valibot';
-import { longIntegerAt, withLongIntegers, keepNumberText, NUMBER_TEXT } from '../../base/exact-json.ts';
+import {
+  longIntegerAt,
+  stringifyMember,
+  withLongIntegers,
+  keepNumberText,
+  NUMBER_TEXT,
+} from '../../base/exact-json.ts';
 import { isTable, readShape, type Table } from '../schemas/read.ts';
 import { formOf, plainNamesOf, type ChoiceForm, type Form, type ListForm, type MapForm } from './form.ts';
 import type { Path, Problem } from './problem.ts';
@@ -90,6 +96,8 @@ class Conversion {
     for (const [key, item] of Object.entries(value as Table)) {
       const text = item instanceof Unquoted ? item[NUMBER_TEXT] : undefined;
       if (text !== undefined) keepNumberText(copy, key, text);
+      else if (typeof item === 'number' && Math.abs(item) > Number.MAX_SAFE_INTEGER && Number.isFinite(item))
+        keepNumberText(copy, key, stringifyMember(value as Table, key));
     }
     return withLongIntegers(copy, value as Table);
   }

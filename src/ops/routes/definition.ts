@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { stringifyExactJson } from '../../base/exact-json.ts';
 import { declarationsSetting } from '../../input/schemas/settings.ts';
 import { filledText, structure, tableOf, textLike } from '../../input/schemas/shapes.ts';
 import { channelNameProblem } from '../../core/channel-name.ts';
@@ -16,7 +17,14 @@ const channel = v.pipe(
   ),
 );
 const text = v.pipe(v.string(), v.maxLength(TEXT_CHARS_MAX));
-const scalar = v.union([text, v.number(), v.boolean()]);
+const number = v.pipe(
+  v.number(),
+  v.check(
+    (given) => Math.abs(given) <= Number.MAX_SAFE_INTEGER,
+    'has more digits than a number keeps. Put it in quotes',
+  ),
+);
+const scalar = v.union([text, number, v.boolean()]);
 const values = v.union(
   [scalar, v.pipe(v.array(scalar), v.nonEmpty(), v.maxLength(CONDITIONS_MAX))],
   `must be a value or a list of 1 to ${CONDITIONS_MAX} values`,
@@ -29,7 +37,14 @@ const attributes = v.pipe(
   ),
 );
 
-const pattern = v.union([v.string(), tableOf(v.unknown())], 'must be an event pattern');
+/** A pattern with a long number becomes text, because the store would round that number in an object. */
+const pattern = v.pipe(
+  v.union([v.string(), tableOf(v.unknown())], 'must be an event pattern'),
+  v.transform((given) => {
+    const exact = typeof given === 'string' ? given : stringifyExactJson(given);
+    return /\d{16}/.test(exact) ? exact : given;
+  }),
+);
 const start = v.pipe(
   v.string(),
   v.check(
