@@ -45,7 +45,6 @@ export const QUEUES: Topic = {
     'GET /api/v1/queues/{channel}/groups': {
       id: 'listMessageGroups',
       summary: "List a queue's message groups, sessions or ordering keys, with what holds each up",
-      description: "It answers 503 while the queue's leader runs a release before 0.8.0.",
       query: query(groupsQuery, {
         search: 'Only the groups whose ids contain this text. The one with exactly this id comes first.',
         max: 'The most groups to return.',

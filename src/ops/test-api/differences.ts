@@ -158,7 +158,7 @@ export class ContentConditions {
     content: KeptContent,
     known: Known,
   ): Generator<Difference> {
-    const { messageId, decoded, opaque } = known;
+    const { messageId, opaque } = known;
     const { body, text } = this.#query;
     const part = this.#part;
     const place = part && content.properties[part.property];
