@@ -4,7 +4,7 @@ import { arnOf } from '../../eventbridge/rig.ts';
 import { at, schedule } from '../../scheduler/rig.ts';
 import { DAY, HOUR, MINUTE, useBroker, type Rig } from './rig.ts';
 
-const MODES = { strict: await useBroker(true), lenient: await useBroker(false) };
+const MODES = { strict: await useBroker(true, {}, ['-sqs-sender-policy']), lenient: await useBroker(false) };
 
 const BY_CONTENT = {
   FifoQueue: 'true',
