@@ -1,6 +1,6 @@
 /* Each kind of resource, through the admin API. */
 import { api, create, httpApi } from '../http.ts';
-import { guarded, type Sample, type Step } from '../sample.ts';
+import { guarded, until, type Sample, type Step } from '../sample.ts';
 import { A, B, ends } from './amqp.ts';
 import { committed } from './kafka.ts';
 
@@ -12,6 +12,8 @@ interface Kind {
   readonly definition: object;
   readonly change?: object | undefined;
   readonly setUp?: readonly Step[];
+  /** Waits for what the resource does by itself once it exists, which would be taken for the work of a request. */
+  readonly started?: readonly Step[];
 }
 
 /** A kind whose resource is one channel. */
@@ -131,8 +133,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
     toSee: 'all amqp',
     definition: {
       name: '$a',
-      value: { 'src-uri': 'amqp://', 'src-queue': 'from', 'dest-uri': 'amqp://', 'dest-queue': 'to' },
+      value: { 'src-uri': 'amqp://', 'src-queue': '$a', 'dest-uri': 'amqp://', 'dest-queue': '$b' },
     },
+    setUp: [parent('amqp-queue'), create('amqp-queue', { name: '$b' })],
+    started: [until(/"consumers":1/, api(`GET queues/${A}`))],
   },
   alias: {
     toCreate: 'all $a, all $b',
@@ -152,10 +156,10 @@ const KINDS: Readonly<Record<string, Kind>> = {
 
 export const RESOURCE_SAMPLES: readonly Sample[] = [
   ...Object.entries(KINDS).flatMap(
-    ([kind, { toCreate, toSee, toChange = toCreate, definition, change, setUp = [] }]) => {
+    ([kind, { toCreate, toSee, toChange = toCreate, definition, change, setUp = [], started = [] }]) => {
       const make = create(kind, definition);
       const onIt = (needs: string, method: string, body?: object) =>
-        guarded(needs, api(`${method} resources/${kind}/$%id`, body), ...setUp, make);
+        guarded(needs, api(`${method} resources/${kind}/$%id`, body), ...setUp, make, ...started);
       return [
         guarded(toCreate, make, ...setUp),
         onIt(toSee, 'GET'),
