@@ -10,7 +10,14 @@ export interface Break {
   readonly step: string;
 }
 
-export const BREAKS: readonly Break[] = [];
+export const BREAKS: readonly Break[] = [
+  {
+    page: 'docs/tutorial.md',
+    from: 'strict: true,',
+    to: "strict: true, strictPoints: ['-sqs-sender-policy'],",
+    step: 'add `-NAME` to `STRICT_POINTS`',
+  },
+];
 
 /** The beginnings of the warnings that the previous release gave for its examples, and this one has no reason for. */
 export const ENDED_WARNINGS: readonly string[] = ['Some ports ask for a login'];

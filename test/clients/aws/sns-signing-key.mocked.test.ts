@@ -2,10 +2,10 @@ import type * as Crypto from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { startServer } from '../../support/broker/server.ts';
 
-const generation = vi.hoisted(() => {
-  let allow = (): void => undefined;
-  return { allowed: new Promise<void>((resolve) => (allow = resolve)), allow, isAsked: false };
-});
+const generation = vi.hoisted(() => ({
+  asked: Promise.withResolvers<undefined>(),
+  allowed: Promise.withResolvers<undefined>(),
+}));
 
 vi.mock('node:crypto', async (original) => {
   const crypto = await original<typeof Crypto>();
@@ -14,8 +14,8 @@ vi.mock('node:crypto', async (original) => {
     options: { modulusLength: number },
     done: (...results: unknown[]) => void,
   ): void => {
-    generation.isAsked = true;
-    void generation.allowed.then(() => done(null, crypto.generateKeyPairSync(type, options)));
+    generation.asked.resolve(undefined);
+    void generation.allowed.promise.then(() => done(null, crypto.generateKeyPairSync(type, options)));
   };
   return { ...crypto, generateKeyPair };
 });
@@ -38,13 +38,13 @@ it('starts before the SNS signing key exists, and signs a notification that is p
   try {
     const [topic] = /arn:[^<]+/.exec(await call('/?Action=ListTopics')) ?? [];
     const published = call(`/?Action=Publish&TopicArn=${topic}&Message=early`);
-    await vi.waitUntil(() => generation.isAsked, { timeout: 15_000 });
+    await generation.asked.promise;
     expect(await call('/000000000000/q?Action=ReceiveMessage')).not.toContain('early');
-    generation.allow();
+    generation.allowed.resolve(undefined);
     expect(await published).toContain('<MessageId>');
     expect(await call('/000000000000/q?Action=ReceiveMessage')).toMatch(/early.*SigningCertURL/s);
   } finally {
-    generation.allow();
+    generation.allowed.resolve(undefined);
     await running.stop();
   }
 });
