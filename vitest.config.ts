@@ -128,6 +128,8 @@ export default defineConfig({
     // Two cores are the smallest machine the suite is made for; servers under test need a share of them.
     maxWorkers: 2,
     sequence: { sequencer: LongFirst },
+    // A shared server would remember that Node loads the source, also for the projects whose tests replace its modules.
+    sharedViteServer: false,
     // What a test prints, such as its seed, is shown only if it fails.
     silent: 'passed-only',
     // Where files are not isolated they share a process, for loading the product and the SDKs takes as long as most of them.

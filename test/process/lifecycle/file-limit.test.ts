@@ -58,9 +58,9 @@ it.skipIf(process.platform !== 'linux')(
     const broker = await start();
     const idle = await useUpDescriptors(broker.port('api'));
     const port = broker.port('mqtt');
+    // This frees one descriptor for the connection, and none for the protocol's code.
+    idle[0]!.destroy();
     const hasFailedToLoad = async (): Promise<boolean> => {
-      // This frees a descriptor for the connection, but none for the protocol's code.
-      idle.shift()?.destroy();
       await RawMqtt.open(port).catch(() => undefined);
       return broker.lines.some(({ message }) => message === "Failed to load the protocol's code");
     };
@@ -82,8 +82,8 @@ it.skipIf(process.platform !== 'linux')(
         ({ status }) => status,
         () => undefined,
       );
+    idle[0]!.destroy();
     const hasFailedToLoad = async (): Promise<boolean> => {
-      idle.shift()?.destroy();
       await statusOf();
       return broker.lines.some(({ message }) => message === 'Failed to load an HTTP API');
     };
