@@ -1,7 +1,7 @@
 // Builds dist/: the broker's bundle with Rolldown, and the console with Vite.
 // Shared by `npm run build`, `npm start` and `prepare`.
 import { spawnSync } from 'node:child_process';
-import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 export const root = join(import.meta.dirname, '..');

@@ -20,7 +20,7 @@ it('moves the index of a long log into the store, as `serve` does', async () => 
   const events = Array.from({ length: 500 }, () => ({ channel, body: Buffer.from('a') }));
   for (let batch = 0; batch < 20; batch++) {
     await broker.append(events);
-    await clock.advance(1000);
+    clock.advance(1000);
   }
 
   // Only an index that is in the store answers with a promise.

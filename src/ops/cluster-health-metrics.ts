@@ -9,7 +9,7 @@ export function clusterHealthMetrics(metrics: MetricSet, status: () => ClusterSt
     'cluster_can_lose_host',
     'Whether the cluster can lose a host right now: 1 for the current answer, 0 for the other two.',
     () => {
-      const current = status().health?.canLoseHost ?? 'unknown';
+      const current = status().health.canLoseHost;
       return ['yes', 'no', 'unknown'].map((answer) => ({
         labels: { answer },
         value: Number(answer === current),
@@ -18,7 +18,7 @@ export function clusterHealthMetrics(metrics: MetricSet, status: () => ClusterSt
   );
   metrics.gauge('cluster_problems', 'Number of reasons why the answer is not yes, by code.', () => {
     const counts = new Map<string, number>();
-    for (const { code } of status().health?.reasons ?? []) counts.set(code, (counts.get(code) ?? 0) + 1);
+    for (const { code } of status().health.reasons) counts.set(code, (counts.get(code) ?? 0) + 1);
     return [...counts].map(([code, value]) => ({ labels: { code }, value }));
   });
   metrics.gauge(
@@ -36,7 +36,7 @@ export function clusterHealthMetrics(metrics: MetricSet, status: () => ClusterSt
     read: (server: Server) => number | boolean | undefined,
   ): void =>
     metrics.gauge(`nats_server_${name}`, help, () =>
-      (status().health?.servers ?? []).flatMap((server) => {
+      status().health.servers.flatMap((server) => {
         const value = read(server);
         return value === undefined ? [] : [{ labels: { server: server.name }, value: Number(value) }];
       }),

@@ -22,7 +22,7 @@ for (const [protocol, { cases }] of Object.entries(COVERAGE)) {
 }
 
 const rounds = faults.map((name) => ({
-  name: name as string,
+  name,
   fault: (FAULTS as Record<string, Fault>)[name]!,
   cases: sample,
   leaseMs: LEASE_MS,

@@ -47,7 +47,6 @@ process.on('SIGUSR2', () => {
   allocations = allocations.filter(({ memory }) => memory.deref() !== undefined);
   const counts: Record<string, number> = {};
   for (const { place } of allocations) counts[place] = (counts[place] ?? 0) + 1;
-  // eslint-disable-next-line no-restricted-syntax -- the test sets it
   const file = process.env['POOLED_BUFFERS_FILE']!;
   writeFileSync(`${file}.partial`, JSON.stringify(counts));
   renameSync(`${file}.partial`, file);

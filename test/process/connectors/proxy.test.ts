@@ -50,14 +50,13 @@ async function start(config: object, environment: Record<string, string>, nodeFl
     nodeFlags: [...UNOPTIMIZED, ...nodeFlags],
     environment,
   });
-  onTestFinished(async () => void (await broker.kill()));
+  onTestFinished(() => broker.kill().then(() => undefined));
   return { broker, urlOf: (listener: string) => `http://127.0.0.1:${broker.port(listener)}` };
 }
 
 /** Resolves with the exit code. */
 function run(args: readonly string[], variables: Record<string, string>): Promise<unknown> {
   return new Promise((resolve) => {
-    // eslint-disable-next-line no-restricted-syntax -- the program needs PATH and the like
     const env = { ...process.env, ...variables };
     execFile(process.execPath, args, { env }, (error) => resolve(error?.code ?? 0));
   });

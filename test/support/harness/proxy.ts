@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, request as send, type IncomingMessage } from 'node:http';
 import { connect, type AddressInfo, type Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { pipeline } from 'node:stream';
 import { onTestFinished } from 'vitest';
 
@@ -31,7 +32,7 @@ export async function startProxy(): Promise<TestProxy> {
     );
     request.pipe(forwarded).on('error', () => response.destroy());
   });
-  const openTunnel = async (request: IncomingMessage, client: Socket): Promise<void> => {
+  const openTunnel = async (request: IncomingMessage, client: Duplex): Promise<void> => {
     note(request);
     const status = await proxy.answerTunnel();
     client.write(`HTTP/1.1 ${status} Tunnel\r\n\r\n`);
@@ -41,7 +42,7 @@ export async function startProxy(): Promise<TestProxy> {
         client.destroy(),
       );
   };
-  server.on('connect', (request, client) => void openTunnel(request, client as Socket));
+  server.on('connect', (request, client) => void openTunnel(request, client));
   server.on('connection', (client) => {
     proxy.clients.add(client.on('error', () => undefined).on('close', () => proxy.clients.delete(client)));
   });

@@ -49,8 +49,8 @@ describe('polymq cluster status --check', () => {
     const log = warningLog();
     const node = await startNatsNode({ url: nats.url }, { log });
     const { health } = JSON.parse((await check(node, '--json')).out) as ClusterStatus;
-    expect(health?.servers).toEqual([{ name: 'n0', state: 'current', replicas: 3, replicasBehind: 0 }]);
-    expect(health?.reasons.map(({ code }) => code)).not.toContain('stream-unsafe');
+    expect(health.servers).toEqual([{ name: 'n0', state: 'current', replicas: 3, replicasBehind: 0 }]);
+    expect(health.reasons.map(({ code }) => code)).not.toContain('stream-unsafe');
 
     const nc = await connect({ servers: nats.url });
     onTestFinished(() => nc.close());

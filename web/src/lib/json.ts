@@ -37,12 +37,11 @@ export function jsonTokens(text: string): readonly JsonToken[] {
   });
 }
 
-/** Parses JSON for a request, so that `JSON.stringify` writes each number as it was typed. A browser without `JSON.rawJSON` cannot do that. */
+/** Parses JSON for a request, so that `JSON.stringify` writes each number as it was typed. */
 export function parseKeepingNumbers(text: string): unknown {
-  const { rawJSON } = JSON as { rawJSON?: (text: string) => unknown };
-  return JSON.parse(text, (_key, value: unknown, { source }: { source?: string } = {}) =>
-    typeof value === 'number' && rawJSON !== undefined && source !== undefined && source !== String(value)
-      ? rawJSON(source)
+  return JSON.parse(text, (_key, value: unknown, { source }: { source?: string }) =>
+    typeof value === 'number' && source !== undefined && source !== String(value)
+      ? JSON.rawJSON(source)
       : value,
   );
 }

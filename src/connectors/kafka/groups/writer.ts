@@ -102,7 +102,7 @@ export class RegistryWriter {
       whenDurable?.();
       for (const done of taken) done.resolve(undefined);
     } catch (caught) {
-      for (const done of taken) done.reject(caught as Error);
+      for (const done of taken) done.reject(caught);
     }
   }
 }

@@ -23,13 +23,13 @@ it.each([1_000, 16_000])('does not keep consumed messages of %i bytes alive for 
   expect(pinnedBytes(contents)).toBeLessThanOrEqual(50_000 + FIXED_BYTES);
 });
 
-it('keeps every content, and charges what they keep alive, in any order of sends, copies and removals', () => {
+it('keeps every content, and charges what they keep alive, in any order of sends, copies and removals', async () => {
   const step = fc.record({
     action: fc.constantFrom('keep', 'keep', 'share', 'forget'),
     size: fc.integer({ min: 1, max: 4_500 }),
     pick: fc.nat(),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 3_000, maxLength: 6_000 }), (steps) => {
       const contents = new MemoryContents();
       const model = new Map<number, Buffer>();
