@@ -60,6 +60,7 @@ class Standby {
       status: () => ({
         node: 'self',
         members: [{ id: 'self', host: 'h', role: 'standby', epoch: 0, lag: 3 }],
+        health: { canLoseHost: 'unknown', reasons: [], servers: [] },
       }),
       hasLeader: () => Promise.resolve(this.leader !== undefined),
       phase: () => this.phase,
