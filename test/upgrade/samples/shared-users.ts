@@ -61,6 +61,8 @@ export class SharedUsersSample implements Carried {
       await expect.poll(() => sendNews(portOf).then(() => events.events.length), SOON).toBeGreaterThan(0);
       events.cancel();
     });
+    // A join does not wait until its claim on the group is stored, so a restart could overtake that. This change follows the claim.
+    await ask(portOf, ['api', 'PATCH /api/v1/users/viewer', { grant: { read: ['marker'] } }]);
   }
 
   async takeRest(portOf: PortOf): Promise<void> {
