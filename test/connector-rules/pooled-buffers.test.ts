@@ -3,7 +3,8 @@ import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { temporaryFolder } from '../support/harness/folder.ts';
-import { RawAmqp, table } from '../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../support/protocol-helpers/raw-amqp.ts';
 import { RawStomp } from '../support/protocol-helpers/raw-stomp.ts';
 import { connect, EACH_DRIVER, newName, openQueue, take } from './support/clients.ts';
 
@@ -11,6 +12,7 @@ import { connect, EACH_DRIVER, newName, openQueue, take } from './support/client
 
 const ROUNDS = 6;
 
+// The test asks the broker for its report with SIGUSR2, which Windows lacks.
 describe.skipIf(process.platform === 'win32')("Bounded: no buffer from Node's pool is kept", () => {
   const folder = temporaryFolder();
   const file = join(folder.path, 'buffers.json');

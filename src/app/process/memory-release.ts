@@ -130,7 +130,7 @@ function loadTrim(): () => void {
 
 /** `load` must be synchronous, so that no other code runs while `emitWarning` is replaced. */
 function withoutWarnings<T>(load: () => T): T {
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- it is only put back
+  // eslint-disable-next-line @typescript-eslint/unbound-method -- the method is never called here, only assigned back to `process`
   const { emitWarning } = process;
   process.emitWarning = () => undefined;
   try {

@@ -3,13 +3,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { nextTurn } from '../../../src/base/turn.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
-import {
-  contentFrames,
-  frame,
-  methodFrame,
-  RawAmqp,
-  table,
-} from '../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, frame, methodFrame, table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { shortenSlices } from '../../support/core/short-slices.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { ONE_NODE, startAmqpServer } from './amqp-server.ts';

@@ -4,7 +4,8 @@ import { ManualClock } from '../../../src/base/clock.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { stringField, type FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { startAmqpServer, type AmqpServer } from './amqp-server.ts';
 import { call, get } from './management-call.ts';
 

@@ -4,7 +4,8 @@ import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import type { FieldTable } from '../../../src/connectors/amqp/wire/field-table.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { startAmqpServer } from './amqp-server.ts';
 

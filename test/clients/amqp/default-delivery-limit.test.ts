@@ -1,6 +1,7 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 

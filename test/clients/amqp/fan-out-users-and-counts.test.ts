@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 import { until } from './probes/probe.ts';
 

@@ -7,7 +7,7 @@ import { decodeProperties } from '../../../src/connectors/amqp/wire/properties.t
 import { ReplyError } from '../../../src/connectors/amqp/wire/reply.ts';
 import type { Random } from '../../support/harness/random.ts';
 import { randomFrom } from '../../support/harness/random.ts';
-import { contentFrames, frame, methodFrame, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, frame, methodFrame, table } from '../../support/protocol-helpers/amqp-frames.ts';
 import { scaled, seedOr } from '../../support/harness/switches.ts';
 
 const FRAMES = scaled(50_000);

@@ -7,7 +7,7 @@ import { takeHeader } from '../../../src/connectors/amqp/migration/broker-header
 import { encodeProperties } from '../../../src/connectors/amqp/wire/properties.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { startServer, urlOf, useServer } from '../../support/broker/server.ts';
-import { table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
 import { TestAuthority } from '../../support/harness/certificates.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { tableFromJson } from '../../../src/connectors/amqp/mapping/json-headers.ts';

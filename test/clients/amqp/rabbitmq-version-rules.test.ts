@@ -6,7 +6,8 @@ import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.t
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import { metricsOf, startServer, urlOf } from '../../support/broker/server.ts';
 import { startStrictServer } from '../../support/broker/strict.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { ONE_NODE, startAmqpServer, type AmqpServerOptions } from './amqp-server.ts';
 
 const NOW = 1_800_000_000_000;

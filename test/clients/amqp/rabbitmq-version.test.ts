@@ -8,7 +8,8 @@ import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import { of } from '../../../src/transport/amqp10/types/value.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { data, LinkClient } from '../../support/protocol-helpers/amqp10-links.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { ONE_NODE, startAmqpServer, type AmqpServer, type AmqpServerOptions } from './amqp-server.ts';
 
 describe('the defaults of a version', () => {

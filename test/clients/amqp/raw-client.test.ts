@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { shortenSlices } from '../../support/core/short-slices.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { type AmqpServer, ONE_NODE, startAmqpServer } from './amqp-server.ts';
 
 const PERSISTENT = { properties: { deliveryMode: 2 } };

@@ -1,7 +1,8 @@
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { startAmqpServer } from './amqp-server.ts';
 import { until } from './probes/probe.ts';

@@ -2,7 +2,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
 import type { AmqpConfig } from '../../../src/connectors/amqp/config.ts';
 
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer, AmqpServerOptions } from './amqp-server.ts';
 import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 

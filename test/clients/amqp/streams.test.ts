@@ -3,7 +3,8 @@ import { ManualClock } from '../../../src/base/clock.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import type { FieldValue } from '../../../src/connectors/amqp/wire/field-table.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { ONE_NODE, startAmqpServer } from './amqp-server.ts';
 

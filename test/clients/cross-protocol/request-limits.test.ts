@@ -4,7 +4,8 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { WebSocket } from 'ws';
 import { Event, QueueMessagesBatchRequest } from '../../../src/connectors/native/wire/messages.ts';
 import { token } from '../security/secured-server.ts';
-import { methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { methodFrame } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.ts';
 import { useServer } from '../../support/broker/server.ts';
 

@@ -4,7 +4,8 @@ import { WebSocket } from 'ws';
 import type { RunningBroker } from '../../../src/app/start.ts';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { BodyBudget, BUDGET_LIMITS } from '../../../src/base/body-budget.ts';
-import { contentFrames, methodFrame, RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, methodFrame } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { grpcMessage, openHttp, openHttp2, sendHttp } from '../../support/protocol-helpers/raw-requests.ts';
 import { startServer } from '../../support/broker/server.ts';
 

@@ -1,6 +1,7 @@
 import type { RunningBroker } from '../../../src/app/start.ts';
 import type { MethodArgs, MethodName } from '../../../src/connectors/amqp/wire/methods.ts';
-import { RawAmqp, table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { Denied, right, type Right } from './policy-cases.ts';
 
 export const queue = (name: string, access: Right['access']): Right =>

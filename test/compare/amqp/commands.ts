@@ -1,6 +1,6 @@
 /* The steps that are commands on one channel. */
 import type { Method } from '../../../src/connectors/amqp/wire/methods.ts';
-import { table } from '../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
 import { describeDelivery, type ClientChannel } from './client-channel.ts';
 import type { ChannelStep, StepOf } from './steps.ts';
 

@@ -9,7 +9,7 @@ const POOLED_BYTES_MAX = Buffer.poolSize / 2;
 const FRAMES = 8;
 const FRAMES_SHOWN = 3;
 
-// Each buffer then has memory of its own, which lives as long as any view of it.
+// Turn off Node's pool, so that each buffer has memory of its own. A weak reference to that memory then shows whether the buffer is kept.
 Buffer.poolSize = 0;
 
 let allocations: { readonly memory: WeakRef<ArrayBufferLike>; readonly place: string }[] = [];

@@ -5,6 +5,7 @@ import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts
 import { RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 
+// The tests run only on Linux, because they count on `ulimit -n` and on how Linux refuses a connection without a descriptor.
 const FILES_MAX = 200;
 
 async function start(): Promise<BrokerProcess> {

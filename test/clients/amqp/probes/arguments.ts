@@ -1,6 +1,6 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { bindTo, each, text } from './probe.ts';
 import type { Probe } from './probe.ts';
 

@@ -1,6 +1,6 @@
 import type { FieldTable } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { until } from './probe.ts';
 import type { Probe } from './probe.ts';
 

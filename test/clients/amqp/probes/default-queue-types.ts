@@ -1,5 +1,5 @@
 import type { MethodArgs } from '../../../../src/connectors/amqp/wire/methods.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { each } from './probe.ts';
 import type { Probe, ProbeTools } from './probe.ts';
 

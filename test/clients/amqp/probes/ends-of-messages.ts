@@ -1,4 +1,4 @@
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { until } from './probe.ts';
 import type { Probe } from './probe.ts';
 

@@ -1,4 +1,4 @@
-import { contentFrames, frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, frame, methodFrame, table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
 import { onOwnConnection, bindTo, counted, reopened } from './probe.ts';

@@ -1,5 +1,5 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { each, headers, text } from './probe.ts';
 import type { Probe } from './probe.ts';
 

@@ -1,11 +1,6 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
-import {
-  contentFrames,
-  frame,
-  methodFrame,
-  RawAmqp,
-  table,
-} from '../../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, frame, methodFrame, table } from '../../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { each, reopened } from './probe.ts';
 import type { Probe } from './probe.ts';
 

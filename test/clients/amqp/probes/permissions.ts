@@ -1,5 +1,5 @@
 import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { bindTo, each } from './probe.ts';
 import type { Probe, ProbeTools } from './probe.ts';
 

@@ -1,4 +1,4 @@
-import { contentFrames, frame, methodFrame } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, frame, methodFrame } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { onOwnConnection } from './probe.ts';
 import type { Probe } from './probe.ts';
 

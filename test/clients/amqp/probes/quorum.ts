@@ -1,4 +1,5 @@
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { each, reopened, until } from './probe.ts';
 import type { Probe } from './probe.ts';
 

@@ -1,4 +1,5 @@
-import { contentFrames, methodFrame, RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { contentFrames, methodFrame, table } from '../../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { onOwnConnection, counted, each, headers, list, until } from './probe.ts';
 import type { Probe } from './probe.ts';
 

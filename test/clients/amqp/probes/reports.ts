@@ -1,4 +1,4 @@
-import { frame, methodFrame, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { frame, methodFrame, table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import type { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { onOwnConnection, bindTo, counted, each, headers, reopened, text } from './probe.ts';
 import type { Probe } from './probe.ts';

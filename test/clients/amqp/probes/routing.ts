@@ -1,5 +1,5 @@
 import { EMPTY_TABLE } from '../../../../src/connectors/amqp/wire/field-table.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { onOwnConnection, bindTo, each, headers, list, text } from './probe.ts';
 import type { Probe } from './probe.ts';
 

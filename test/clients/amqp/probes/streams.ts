@@ -1,5 +1,6 @@
 import type { FieldValue } from '../../../../src/connectors/amqp/wire/field-table.ts';
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import { each, text } from './probe.ts';
 import type { Probe, ProbeTools } from './probe.ts';
 

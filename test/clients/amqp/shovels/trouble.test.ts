@@ -8,7 +8,7 @@ import { UNROUTABLE } from '../../../../src/connectors/amqp/shovels/session.ts';
 import { parseUri } from '../../../../src/connectors/amqp/shovels/uri.ts';
 import { encodeProperties } from '../../../../src/connectors/amqp/wire/properties.ts';
 import { channelName } from '../../../../src/core/channel-name.ts';
-import { table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
 import { startAmqpServer, type AmqpServer } from '../amqp-server.ts';
 import { call, get } from '../management-call.ts';
 

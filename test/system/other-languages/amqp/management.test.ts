@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { MemoryJournal } from '../../../../src/journal/memory/index.ts';
-import { RawAmqp, table } from '../../../support/protocol-helpers/raw-amqp.ts';
+import { table } from '../../../support/protocol-helpers/amqp-frames.ts';
+import { RawAmqp } from '../../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from '../../../clients/amqp/amqp-server.ts';
 import { ONE_NODE, startAmqpServer } from '../../../clients/amqp/amqp-server.ts';
 import { call, get } from '../../../clients/amqp/management-call.ts';
