@@ -65,7 +65,6 @@ describe('metrics', () => {
           groups: 3,
           syncs: 4,
           commitMsMax: 5,
-          commitMsTotal: 6,
           commitDurations,
         }),
       },

@@ -185,8 +185,9 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
     const partition = { partition: 0, channels: 1, owner: 'a', followers: [{ id: 'a', lag: 0 }] };
     const declarations = [{ place: 'routes[0] (a)', reason: 'It failed' }];
     const skippedDeclarations = { node: 'a', count: 1, declarations };
+    const health = { canLoseHost: 'yes', reasons: [], servers: [] };
     const clusterNode = createStandbyMetrics({
-      cluster: () => ({ node: 'a', members: [], partitions: [partition], skippedDeclarations }),
+      cluster: () => ({ node: 'a', members: [], partitions: [partition], health, skippedDeclarations }),
       forwarded: () => ({ open: 0, total: 0, refused: 0 }),
       threadConnections: () => [],
       version: '1',

@@ -114,13 +114,7 @@ const SUMMED_STATS = [
   'checkpoints',
   'cleanedBytes',
 ] as const satisfies readonly (keyof BrokerStats)[];
-const COMMITS = [
-  'entries',
-  'bytes',
-  'groups',
-  'syncs',
-  'commitMsTotal',
-] as const satisfies readonly (keyof JournalStats)[];
+const COMMITS = ['entries', 'bytes', 'groups', 'syncs'] as const satisfies readonly (keyof JournalStats)[];
 
 /** The state of each partition, according to the members' latest reports. */
 function partitionsOf(node: ClusterNode, membership: Membership): readonly ClusterPartition[] {

@@ -70,9 +70,8 @@ export interface JournalStats {
   readonly bytes: number;
   readonly groups: number;
   readonly syncs: number;
-  /** Longest and total time of the commits so far. */
+  /** The longest commit so far. */
   readonly commitMsMax: number;
-  readonly commitMsTotal: number;
   /** Absent if the journal has not timed any commit. */
   readonly commitDurations?: DurationHistogram;
 }

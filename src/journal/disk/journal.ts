@@ -325,7 +325,7 @@ export class DiskJournal implements Journal {
   }
 
   stats(): JournalStats {
-    const commits = this.#writer?.commits ?? { groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 };
+    const commits = this.#writer?.commits ?? { groups: 0, syncs: 0, commitMsMax: 0 };
     return { ...commits, entries: this.#writer?.entries ?? 0, bytes: this.#writer?.bytes ?? 0 };
   }
 

@@ -54,7 +54,6 @@ export class Committer {
     groups: 0,
     syncs: 0,
     commitMsMax: 0,
-    commitMsTotal: 0,
     commitDurations: new DurationHistogram(),
   };
 
@@ -182,7 +181,6 @@ export class Committer {
     this.#window.answered(tookMs, this.#inFlightBytes + batch.bytes, batch.bytes);
     this.stats.groups += 1;
     this.stats.syncs += 1;
-    this.stats.commitMsTotal += tookMs;
     this.stats.commitDurations.observe(tookMs);
     this.stats.commitMsMax = Math.max(this.stats.commitMsMax, tookMs);
     this.#storedSeq = batch.seq;

@@ -304,7 +304,7 @@ export class JetStreamJournal implements Journal {
   }
 
   stats(): JournalStats {
-    const commits = this.#committer?.stats ?? { groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 };
+    const commits = this.#committer?.stats ?? { groups: 0, syncs: 0, commitMsMax: 0 };
     return { ...commits, entries: this.#writer?.entries ?? 0, bytes: this.#writer?.bytes ?? 0 };
   }
 

@@ -75,7 +75,7 @@ export class MemoryJournal implements Journal {
     readonly reject: (e: BrokerError) => void;
   }[] = [];
   #discards: { readonly extent: number; readonly after: Position }[] = [];
-  #stats = { entries: 0, bytes: 0, groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 };
+  #stats = { entries: 0, bytes: 0, groups: 0, syncs: 0, commitMsMax: 0 };
 
   constructor(options: MemoryJournalOptions = {}) {
     const image = options.image ?? emptyImage(options.extentBytes ?? DEFAULT_EXTENT_BYTES);

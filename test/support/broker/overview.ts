@@ -6,7 +6,7 @@ export const NO_SOURCES: OverviewSources = {
   journal: {
     resourceAlarm: undefined,
     space: () => ({ usedBytes: 1, freeBytes: 2 }),
-    stats: () => ({ entries: 0, bytes: 0, groups: 0, syncs: 0, commitMsMax: 0, commitMsTotal: 0 }),
+    stats: () => ({ entries: 0, bytes: 0, groups: 0, syncs: 0, commitMsMax: 0 }),
   },
   connectors: () => [],
   version: '1.2.3',

@@ -40,7 +40,6 @@ export interface CommitStats {
   groups: number;
   syncs: number;
   commitMsMax: number;
-  commitMsTotal: number;
   readonly commitDurations: DurationHistogram;
 }
 
@@ -59,7 +58,6 @@ export class Committer {
     groups: 0,
     syncs: 0,
     commitMsMax: 0,
-    commitMsTotal: 0,
     commitDurations: new DurationHistogram(),
   };
   readonly #options: CommitterOptions;
@@ -233,7 +231,6 @@ export class Committer {
       }
       this.stats.groups += 1;
       const tookMs = performance.now() - batch.startedAt;
-      this.stats.commitMsTotal += tookMs;
       this.stats.commitDurations.observe(tookMs);
       if (tookMs > this.stats.commitMsMax) this.stats.commitMsMax = tookMs;
       if (batch.last) this.#options.segments.finish(batch.segment);
