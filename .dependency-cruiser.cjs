@@ -113,6 +113,12 @@ module.exports = {
     ...importsDownwards('src/connectors/amqp', AMQP_ORDER),
     ...importsDownwards('src/connectors/aws', AWS_ORDER),
     {
+      name: 'queue-state-imports-nothing-above',
+      severity: 'error',
+      from: { path: '^src/core/queue/state/', pathNot: '\\.test\\.ts$' },
+      to: { path: '^src/core/queue/(?!state/)' },
+    },
+    {
       name: 'sessions-have-no-own-authority',
       comment: "session code uses its client's broker or a grant (ADR-0010)",
       severity: 'error',

@@ -21,7 +21,7 @@ import { NO_PEERS } from './ports/live-peers.ts';
 import { notLeader, UNCONTESTED } from './ports/leadership.ts';
 import { MessageEvents } from './ports/observer.ts';
 import { newFeaturesIn } from './ports/store-features.ts';
-import { ChannelIds } from './queue/state/channels.ts';
+import { ChannelIds } from './queue/channels.ts';
 import type { GroupedQueue } from './queue/state/grouped-queue.ts';
 import { QueueService } from './queue/queue-service.ts';
 import { QueueStore } from './queue/state/queue-store.ts';

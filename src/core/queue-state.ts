@@ -4,7 +4,7 @@ import type { BrokerView } from './broker-api.ts';
 import { isInternalSubscriptionName, type ChannelName } from './channel-name.ts';
 import type { QueueLoad, QueueStats } from './queue-stats-types.ts';
 import { isEmpty, isLimited } from './queue/state/bounds.ts';
-import { Room } from './queue/state/room.ts';
+import { Room } from './queue/limits/room.ts';
 import type { RegistryIndex } from './registry/types.ts';
 
 export { isEmpty, waitingIn } from './queue/state/bounds.ts';

@@ -9,7 +9,7 @@ import {
   type FaultInput,
   type FaultKind,
 } from '../ports/faults.ts';
-import type { Channels } from '../queue/state/channels.ts';
+import type { Channels } from '../queue/channels.ts';
 
 import type { FaultRule } from './fault-rules.ts';
 

@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.ts';
-import { reportDamage } from '../queue/state/damaged-bodies.ts';
+import { reportDamage } from '../queue/dead-letter/damaged-bodies.ts';
 import type { DamagedBytes, Position } from '../ports/journal.ts';
 import type { EventLog } from './event-log.ts';
 import type { StoredPage } from './pages/stored-page.ts';

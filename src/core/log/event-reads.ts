@@ -2,7 +2,7 @@ import type { CoreContext } from '../core-context.ts';
 import type { LogEvent } from '../log-types.ts';
 import { MessageView } from '../message-codec.ts';
 import { DamagedBytes } from '../ports/journal.ts';
-import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import { readOrDamage } from '../queue/state/stored-bytes.ts';
 import type { EventLog } from './event-log.ts';
 import { isOutdated, type IndexPages, type IndexPart } from './pages/index-pages.ts';
 import { firstIndexWhere } from '../../base/binary-search.ts';

@@ -5,7 +5,7 @@ import type { CoreContext } from '../core-context.ts';
 import { BrokerError } from '../errors.ts';
 import { GROUP_BYTES } from '../queue/enqueue/queue-memory.ts';
 import { LOW_MEMORY } from '../queue/enqueue/send-targets.ts';
-import type { Channels } from '../queue/state/channels.ts';
+import type { Channels } from '../queue/channels.ts';
 import { SLOT_BYTES } from '../queue/state/message-table.ts';
 import { EVENT_MEMORY_BYTES } from './event-index.ts';
 

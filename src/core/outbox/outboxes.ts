@@ -2,7 +2,7 @@ import { INTERNAL_PREFIX, type ChannelName } from '../channel-name.ts';
 import type { CoreContext } from '../core-context.ts';
 import type { EnqueueRecord } from '../records/records.ts';
 import type { PeerPartitions } from '../ports/peer-partitions.ts';
-import type { Channels } from '../queue/state/channels.ts';
+import type { Channels } from '../queue/channels.ts';
 import type { Queue } from '../queue/state/grouped-queue.ts';
 import type { Senders } from './senders.ts';
 import { Outbox } from './outbox.ts';

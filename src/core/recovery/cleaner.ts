@@ -1,7 +1,8 @@
 import { setAsideEvent } from '../log/damaged-events.ts';
 import { DamagedBytes, ENTRY_HEADER_BYTES } from '../ports/journal.ts';
 import { State } from '../queue/state/message-table.ts';
-import { readOrDamage, setAsideWaiting } from '../queue/state/damaged-bodies.ts';
+import { setAsideWaiting } from '../queue/dead-letter/damaged-bodies.ts';
+import { readOrDamage } from '../queue/state/stored-bytes.ts';
 import { ARENA_BYTES, EntryWriter } from '../records/entry-writer.ts';
 import { RecordType } from '../records/records.ts';
 import { SparseExtents } from './sparse-extents.ts';

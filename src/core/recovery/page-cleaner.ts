@@ -2,7 +2,7 @@ import type { EventLog } from '../log/event-log.ts';
 import { isOutdated, type IndexPart } from '../log/pages/index-pages.ts';
 import { PageDraft } from '../log/pages/page-writer.ts';
 import { DamagedBytes, type Position } from '../ports/journal.ts';
-import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import { readOrDamage } from '../queue/state/stored-bytes.ts';
 import type { PartitionState } from './checkpoint.ts';
 
 /** Bytes of bodies after which a page is written, even if more of its bodies have to move. */

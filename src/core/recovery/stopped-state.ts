@@ -6,7 +6,7 @@ import { DEFAULT_CORE_LIMITS, type CoreContext } from '../core-context.ts';
 import { LogService } from '../log/log-service.ts';
 import type { Journal } from '../ports/journal.ts';
 import { UNCONTESTED } from '../ports/leadership.ts';
-import { ChannelIds } from '../queue/state/channels.ts';
+import { ChannelIds } from '../queue/channels.ts';
 import { QueueService } from '../queue/queue-service.ts';
 import { QueueStore } from '../queue/state/queue-store.ts';
 import { RegistryStore } from '../registry/registry-store.ts';

@@ -1,7 +1,7 @@
 import type { AbortedTransaction } from '../batch-types.ts';
 import { EventIndex } from '../log/event-index.ts';
 import type { EventLog } from '../log/event-log.ts';
-import { readOrDamage } from '../queue/state/damaged-bodies.ts';
+import { readOrDamage } from '../queue/state/stored-bytes.ts';
 import { isBatch, readBatch } from '../records/batch-codec.ts';
 import type { PartitionState } from './checkpoint.ts';
 import { BrokerError } from '../errors.ts';

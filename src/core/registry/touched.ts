@@ -1,5 +1,5 @@
 import type { ChannelName } from '../channel-name.ts';
-import type { Channels } from '../queue/state/channels.ts';
+import type { Channels } from '../queue/channels.ts';
 import type { Change } from './types.ts';
 
 /**

@@ -4,7 +4,7 @@ import type { Broker } from '../../core/broker-api.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { contentOf, hasLengthLimit, roomIn } from '../../core/queue-state.ts';
-import type { Room } from '../../core/queue/state/room.ts';
+import type { Room } from '../../core/queue/limits/room.ts';
 
 interface Amount {
   messages: number;

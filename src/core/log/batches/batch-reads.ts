@@ -8,7 +8,7 @@ import type {
 } from '../../batch-types.ts';
 import { BrokerError } from '../../errors.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
-import { readOrDamage } from '../../queue/state/damaged-bodies.ts';
+import { readOrDamage } from '../../queue/state/stored-bytes.ts';
 import type { BatchLog } from '../event-log.ts';
 import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.ts';
 import type { LogSource } from '../event-reads.ts';

@@ -3,7 +3,7 @@ import { nextTurn } from '../../../base/turn.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
 import { DamagedBytes, type Position } from '../../ports/journal.ts';
-import { readOrDamage } from '../../queue/state/damaged-bodies.ts';
+import { readOrDamage } from '../../queue/state/stored-bytes.ts';
 import type { PageRecord } from '../../records/page-records.ts';
 import { reportDamagedEvent, reportDamagedPage, setAsideEvent } from '../damaged-events.ts';
 import { EVENT_MEMORY_BYTES, type EventIndex } from '../event-index.ts';

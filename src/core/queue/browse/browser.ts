@@ -16,8 +16,8 @@ import type { DeadLetters } from '../dead-letter/dead-letters.ts';
 import { reportDrop } from '../reports/drops.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
 import type { Bodies } from '../state/bodies.ts';
-import type { Channels } from '../state/channels.ts';
-import { readOrDamage } from '../state/damaged-bodies.ts';
+import type { Channels } from '../channels.ts';
+import { readOrDamage } from '../state/stored-bytes.ts';
 import type { Effects } from '../state/effects.ts';
 import { SlotSearch, type Found } from './slot-search.ts';
 

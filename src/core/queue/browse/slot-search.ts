@@ -1,6 +1,6 @@
 import { inSlices } from '../../../base/slices.ts';
 import type { MessageRange, MessageRef, MessageState } from '../../browse-types.ts';
-import type { ConsumePlace } from '../state/channels.ts';
+import type { ConsumePlace } from '../channels.ts';
 import { CHUNK_SLOTS, State } from '../state/message-table.ts';
 import type { QueueStore } from '../state/queue-store.ts';
 import { SequenceIndex } from '../state/sequence-index.ts';

@@ -6,13 +6,13 @@ import type { ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
 import type { OutgoingMessage, Provenance } from '../../message.ts';
 import { encodeMessage, MessageView } from '../../message-codec.ts';
-import { setAsidePicked } from '../state/damaged-bodies.ts';
+import { setAsidePicked } from './damaged-bodies.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import { ByteWriter } from '../../../base/bytes.ts';
 import type { Admission } from '../enqueue/admission.ts';
 import type { Bodies } from '../state/bodies.ts';
 import { countedDelayed, exceeds } from '../state/bounds.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
@@ -31,7 +31,7 @@ import {
 } from '../reports/departures.ts';
 import { isReporting } from '../reports/reporting.ts';
 import { RouteTargets } from './route-targets.ts';
-import { expireGroupWith } from './group-expiry.ts';
+import { expireGroupWith } from '../limits/group-expiry.ts';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;

@@ -2,12 +2,12 @@ import { periodOf } from '../../../base/clock.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { isFarBehind } from '../state/backlog.ts';
-import { setAsidePicked } from '../state/damaged-bodies.ts';
+import { setAsidePicked } from './damaged-bodies.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import type { Bodies } from '../state/bodies.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
-import { heldUntil, isHeld, type Death, type HeldDeadLetter } from './held-dead-letters.ts';
+import { heldUntil, isHeld, type Death, type HeldDeadLetter } from '../state/held-dead-letters.ts';
 import type { Forwarding, DeadLetterPlace, DeadLetterRoutes } from './dead-letter-routes.ts';
 
 /** Pause between two rounds of retries. It doubles while nothing can be forwarded. */

@@ -9,7 +9,7 @@ import type {
 } from '../../dead-letter-types.ts';
 import { BrokerError } from '../../errors.ts';
 import type { StoredMessage } from '../../message.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 
 /** The connectors register their routers after the broker has opened, so a missing one is reported only after this time. */
 const ROUTERS_DUE_MS = 30_000;

@@ -1,6 +1,6 @@
 import type { CoreContext } from '../../core-context.ts';
 import { dropsHead } from '../state/bounds.ts';
-import { hasWaitingConsumer } from '../state/demand.ts';
+import { hasWaitingConsumer } from '../limits/demand.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
 import type { Finished } from '../state/pauses.ts';

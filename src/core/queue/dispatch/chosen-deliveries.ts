@@ -5,11 +5,11 @@ import type { GroupLock } from '../../lock-types.ts';
 import { notLeader } from '../../ports/leadership.ts';
 import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
-import { lockLost, requireLock, type HeldLock, type QueueLocks } from '../locks/held-lock.ts';
+import { lockLost, requireLock, type HeldLock, type QueueLocks } from '../state/held-lock.ts';
 import type { LockWaits } from '../locks/lock-waits.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
 import { DamagedSlots, type Bodies } from '../state/bodies.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
@@ -17,7 +17,7 @@ import type { Stop } from '../state/pauses.ts';
 import { SequenceIndex } from '../state/sequence-index.ts';
 import { Leases } from './leases.ts';
 import { Picker } from './picker.ts';
-import { Receivers } from './receivers.ts';
+import { Receivers } from '../state/receivers.ts';
 import { UnreadableBodies } from './unreadable-bodies.ts';
 
 interface Parts {

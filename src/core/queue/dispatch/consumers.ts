@@ -2,10 +2,10 @@ import type { Holder } from '../../../base/memory/holder.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
 import type { Bodies } from '../state/bodies.ts';
-import type { ConsumePlace } from '../state/channels.ts';
-import type { ConsumerState, Recipient, Run, Selection } from './consumer-rotation.ts';
-import { pauseOf, Rotation, wantedBy } from './consumer-rotation.ts';
-import type { EarlyDelivery } from './early-deliveries.ts';
+import type { ConsumePlace } from '../channels.ts';
+import type { ConsumerState, Recipient, Run, Selection } from '../state/consumer-rotation.ts';
+import { pauseOf, Rotation, wantedBy } from '../state/consumer-rotation.ts';
+import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import type { Stop } from '../state/pauses.ts';
 import type { Leases } from './leases.ts';
@@ -13,7 +13,7 @@ import { hasLeftovers } from './leftovers.ts';
 import type { Picker } from './picker.ts';
 import type { Consumer, ConsumeRequest } from '../../queue-types.ts';
 import type { UnreadableBodies } from './unreadable-bodies.ts';
-import { Receivers } from './receivers.ts';
+import { Receivers } from '../state/receivers.ts';
 import { admitSingle, electIfDue, isServed } from './single-active.ts';
 
 interface Parts {

@@ -6,7 +6,7 @@ import type { Translator } from '../../message.ts';
 import { MessageView } from '../../message-codec.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import type { Bodies } from '../state/bodies.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { groupKeyIn, KeyedGroups } from '../state/keyed-groups.ts';
 import { State } from '../state/message-table.ts';

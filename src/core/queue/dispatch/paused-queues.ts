@@ -1,5 +1,5 @@
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.ts';
-import { hasWaitingReceiver } from '../state/demand.ts';
+import { hasWaitingReceiver } from '../limits/demand.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.ts';
 

@@ -5,7 +5,7 @@ import type { DeadLetters } from '../dead-letter/dead-letters.ts';
 import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.ts';
 import { offer } from '../state/offers.ts';
 import type { Stop } from '../state/pauses.ts';
-import type { Selection } from './consumer-rotation.ts';
+import type { Selection } from '../state/consumer-rotation.ts';
 import { orderedBatch } from './ordered-batches.ts';
 
 /** How much one pick may take, and from which message group. */

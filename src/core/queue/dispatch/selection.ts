@@ -6,7 +6,7 @@ import type { Bodies } from '../state/bodies.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
 import type { SlotList } from '../state/slot-list.ts';
-import type { Selection } from './consumer-rotation.ts';
+import type { Selection } from '../state/consumer-rotation.ts';
 import { MessageOut } from './delivery.ts';
 
 /**

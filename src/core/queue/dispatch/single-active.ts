@@ -1,7 +1,7 @@
 /* Which of the consumers that asked for `single` is the active one. */
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import type { MessageTable } from '../state/message-table.ts';
-import type { ConsumerState } from './consumer-rotation.ts';
+import type { ConsumerState } from '../state/consumer-rotation.ts';
 
 /** Whether a consumer is neither on standby nor about to be replaced. */
 export function isServed(queue: GroupedQueue, consumer: ConsumerState): boolean {

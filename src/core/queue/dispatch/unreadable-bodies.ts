@@ -1,6 +1,6 @@
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
-import { setAsidePicked } from '../state/damaged-bodies.ts';
+import { setAsidePicked } from '../dead-letter/damaged-bodies.ts';
 import { DamagedSlots } from '../state/bodies.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import type { Picker } from './picker.ts';

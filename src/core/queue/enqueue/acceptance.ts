@@ -3,7 +3,7 @@ import type { OutgoingMessage } from '../../message.ts';
 import { mintedId } from '../../message-codec.ts';
 import type { SendResult } from '../../queue-types.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { Queue } from '../state/grouped-queue.ts';
 import type { Origin } from './landing.ts';
 

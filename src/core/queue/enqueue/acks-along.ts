@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { EntryWriter } from '../../records/entry-writer.ts';
 import { RecordType, writeSequences } from '../../records/records.ts';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import type { Ack, LeaseToken, SettleReport } from '../../queue-types.ts';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.ts';

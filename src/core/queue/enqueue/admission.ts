@@ -6,7 +6,7 @@ import { BrokerError, TooLarge, NOT_ADMITTED, shuttingDown } from '../../errors.
 import type { OutgoingMessage } from '../../message.ts';
 import { BEHIND, crowdsOut, isBehind } from '../state/backlog.ts';
 import { exceeds } from '../state/bounds.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { ResourceAlarm } from '../../queue-types.ts';
 import { AdmittedBatch, hasQuotaPerMessage } from './admitted-batch.ts';
 import { NO_CONTENT, type BatchSize } from './batch-size.ts';

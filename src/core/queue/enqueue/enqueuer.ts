@@ -13,7 +13,7 @@ import { ReusedRecord } from './enqueue-record.ts';
 import type { Form } from './forms.ts';
 import type { SendDetails } from './send-form.ts';
 import { queueIsFull } from '../state/bounds.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
 import type { DedupEntry, Queue } from '../state/grouped-queue.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';

@@ -1,5 +1,5 @@
 import { realTime, type Clock, type Timer } from '../../../base/clock.ts';
-import type { EarlySender } from '../dispatch/early-deliveries.ts';
+import type { EarlySender } from '../state/early-deliveries.ts';
 import type { Acceptance } from './acceptance.ts';
 import type { Execution } from './execution.ts';
 

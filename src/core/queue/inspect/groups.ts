@@ -6,7 +6,7 @@ import type { ProtocolView } from '../../ports/observer.ts';
 import type { InspectedGroup, InspectedGroups } from '../../waiting-types.ts';
 import { messageIn } from '../reports/reporting.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
-import { readOrDamage } from '../state/damaged-bodies.ts';
+import { readOrDamage } from '../state/stored-bytes.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 
 const GROUPS_MAX = 100;

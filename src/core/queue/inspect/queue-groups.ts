@@ -5,7 +5,7 @@ import { MessageView } from '../../message-codec.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import type { ProtocolView } from '../../ports/observer.ts';
 import { messageIn } from '../reports/reporting.ts';
-import { readOrDamage } from '../state/damaged-bodies.ts';
+import { readOrDamage } from '../state/stored-bytes.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
 import { readyInOrder } from '../state/priority-levels.ts';

@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { ConsumerProfile } from '../../queue-types.ts';
 import type { InspectedReceiver, NamedConsumer, Wait } from '../../waiting-types.ts';
-import type { Holder } from '../dispatch/receivers.ts';
+import type { Holder } from '../state/receivers.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 
 /** An inspection looks at this many messages in each state. */

@@ -1,6 +1,6 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { Wait } from '../../waiting-types.ts';
-import { hungry, type ConsumerState } from '../dispatch/consumer-rotation.ts';
+import { hungry, type ConsumerState } from '../state/consumer-rotation.ts';
 import { isFarBehind } from '../state/backlog.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { namesOf, POLLING_MS, type QueueLeases } from './queue-leases.ts';

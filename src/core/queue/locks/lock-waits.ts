@@ -2,16 +2,11 @@ import type { LinkedList } from '../../../base/linked-list.ts';
 import { realTiming, type Timing } from '../../../base/scheduler.ts';
 import { BrokerError } from '../../errors.ts';
 import type { WaitContext } from '../dispatch/waits.ts';
+import type { Waiting } from '../state/held-lock.ts';
 
 interface Patient {
   readonly waitMs: number;
   readonly signal?: AbortSignal | undefined;
-}
-
-/** A call that waits in a list. Ending it takes it off the list. */
-export interface Waiting<Request, Result> {
-  readonly request: Request;
-  end(result: Result | Promise<Result>): void;
 }
 
 /** Times the calls that wait for a free group, or for a message of a locked one. Like long polls, they are on real time. */

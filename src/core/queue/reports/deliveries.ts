@@ -4,7 +4,7 @@ import { newEvent, type EventDraft, type EventPlace } from '../../ports/observer
 import type { Delivery, Receiver, Settlement, SettleReport } from '../../queue-types.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { idIn, isReporting, placeOf } from './reporting.ts';
-import type { Tracked } from './tracked-messages.ts';
+import type { Tracked } from '../state/tracked-messages.ts';
 import { storedContentOf } from './stored-content.ts';
 import { counts } from '../../lease-ends.ts';
 

@@ -8,7 +8,7 @@ import type { PurgeResult, PurgeScope } from '../../queue-types.ts';
 import { PurgeBits } from '../../records/records.ts';
 import { reportRemoval } from '../reports/drops.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
-import type { Channels } from '../state/channels.ts';
+import type { Channels } from '../channels.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';

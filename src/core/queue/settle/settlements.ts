@@ -4,7 +4,7 @@ import type { BrokerError } from '../../errors.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
 import type { PendingOperation } from '../../records/pipeline.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
-import type { EarlyDelivery } from '../dispatch/early-deliveries.ts';
+import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { GroupHold } from '../dispatch/group-holds.ts';

@@ -1,6 +1,5 @@
 import type { CoreContext } from '../../core-context.ts';
-import { readOrDamage } from './damaged-bodies.ts';
-import { readStored } from './stored-bytes.ts';
+import { readOrDamage, readStored } from './stored-bytes.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 
 const EMPTY = new Uint8Array(0);

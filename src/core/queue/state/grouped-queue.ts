@@ -3,11 +3,10 @@ import { LinkedMap } from '../../../base/linked-map.ts';
 import { NumberMap } from '../../../base/number-map.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { DropReason } from '../../drop-reasons.ts';
-import type { ConsumerState, Rotation } from '../dispatch/consumer-rotation.ts';
-import type { Receivers } from '../dispatch/receivers.ts';
-import type { Waiter } from '../dispatch/waits.ts';
-import type { HeldLock, QueueLocks } from '../locks/held-lock.ts';
-import type { ExpectedArrivals } from './expected-arrivals.ts';
+import type { ConsumerState, Rotation } from './consumer-rotation.ts';
+import type { Receivers } from './receivers.ts';
+import type { Waiter } from './waiter.ts';
+import type { HeldLock, QueueLocks } from './held-lock.ts';
 import type { MessageTable } from './message-table.ts';
 import type { PausedDispatch } from './pauses.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
@@ -319,11 +318,6 @@ export class GroupedQueue extends MeteredChannel {
   landed: Set<number> | undefined;
   /** Set while its dispatch has paused. */
   pause: PausedDispatch | undefined;
-  /**
-   * Which of the arriving messages a waiting receiver will take. It is kept only for a queue that refuses messages at a
-   * length limit, while that depends on a message's key or a selector.
-   */
-  expected: ExpectedArrivals | undefined;
   /** The sum of its members' `unsyncedAcks`. */
   unsyncedAcks = 0;
   /** In a queue with priorities or expiry at the front: the slots that have been enqueued since its dispatch last finished. */

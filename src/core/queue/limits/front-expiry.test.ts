@@ -5,7 +5,7 @@ import { MemoryJournal } from '../../../journal/memory/index.ts';
 import { openBroker } from '../../broker.ts';
 import { channelName } from '../../channel-name.ts';
 import type { QueueSettings } from '../../queue-types.ts';
-import { NOTHING } from './bounds.ts';
+import { NOTHING } from '../state/bounds.ts';
 
 const channel = channelName('q');
 const message = (body: string, expirationMs?: number, priority = 0) => ({

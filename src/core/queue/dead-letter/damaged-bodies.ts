@@ -1,11 +1,9 @@
 import type { CoreContext } from '../../core-context.ts';
 import { MessageView } from '../../message-codec.ts';
-import { DamagedBytes } from '../../ports/journal.ts';
-import type { Position } from '../../ports/journal.ts';
-import { Effects } from './effects.ts';
-import type { GroupedQueue } from './grouped-queue.ts';
-import { State } from './message-table.ts';
-import { readStored } from './stored-bytes.ts';
+import type { DamagedBytes, Position } from '../../ports/journal.ts';
+import { Effects } from '../state/effects.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { State } from '../state/message-table.ts';
 import { placeOf } from '../reports/reporting.ts';
 
 /*
@@ -15,19 +13,6 @@ import { placeOf } from '../reports/reporting.ts';
 
 /** A longer id is assumed to be damaged and is truncated in the log. */
 const LOGGED_ID_CHARS_MAX = 256;
-
-/** Like `readStored`, but returns damage instead of rejecting with it. */
-export function readOrDamage(
-  core: Pick<CoreContext, 'journal' | 'leadership'>,
-  position: Position,
-  length: number,
-  isStreaming?: boolean,
-): Promise<Uint8Array | DamagedBytes> {
-  return readStored(core, position, length, isStreaming).catch((caught: unknown) => {
-    if (caught instanceof DamagedBytes) return caught;
-    throw caught;
-  });
-}
 
 /** Removes a message that nothing else is using: the caller has picked it, or the broker is stopped. */
 export function setAsidePicked(core: CoreContext, slot: number, damage: DamagedBytes): void {

@@ -5,8 +5,13 @@ import { BrokerError } from '../../errors.ts';
 import type { AcquiredLock, AcquireRequest, GroupLock } from '../../lock-types.ts';
 import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
 import type { NamedConsumer } from '../../waiting-types.ts';
-import type { Queue } from '../state/grouped-queue.ts';
-import type { Waiting } from './lock-waits.ts';
+import type { Queue } from './grouped-queue.ts';
+
+/** A call that waits in a list. Ending it takes it off the list. */
+export interface Waiting<Request, Result> {
+  readonly request: Request;
+  end(result: Result | Promise<Result>): void;
+}
 
 /** The locks of one queue. They live in memory only. */
 export class QueueLocks {

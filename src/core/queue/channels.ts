@@ -1,17 +1,17 @@
-import type { LogSettings } from '../../log-types.ts';
-import type { ChannelName } from '../../channel-name.ts';
-import { channelNameProblem } from '../../channel-name.ts';
-import type { CoreContext } from '../../core-context.ts';
-import { BrokerError } from '../../errors.ts';
-import { ChannelKind, writeOpenChannel } from '../../records/records.ts';
-import { EntryWriter } from '../../records/entry-writer.ts';
-import type { PeerPartitions } from '../../ports/peer-partitions.ts';
-import { resolveAlias, resolveFirstPart, type AliasedNames } from '../../group-names.ts';
-import { AliasTable } from './alias-table.ts';
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
-import type { OutboxPort } from '../enqueue/outbox-port.ts';
-import type { QueueSettings } from '../../queue-types.ts';
-import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
+import type { LogSettings } from '../log-types.ts';
+import type { ChannelName } from '../channel-name.ts';
+import { channelNameProblem } from '../channel-name.ts';
+import type { CoreContext } from '../core-context.ts';
+import { BrokerError } from '../errors.ts';
+import { ChannelKind, writeOpenChannel } from '../records/records.ts';
+import { EntryWriter } from '../records/entry-writer.ts';
+import type { PeerPartitions } from '../ports/peer-partitions.ts';
+import { resolveAlias, resolveFirstPart, type AliasedNames } from '../group-names.ts';
+import { AliasTable } from './state/alias-table.ts';
+import type { GroupedQueue, Queue } from './state/grouped-queue.ts';
+import type { OutboxPort } from './enqueue/outbox-port.ts';
+import type { QueueSettings } from '../queue-types.ts';
+import { DEFAULT_QUEUE_SETTINGS } from '../queue-types.ts';
 
 /** Allocates channel ids, which queues and logs share. */
 export class ChannelIds {

@@ -7,14 +7,20 @@ import type { CoreContext } from '../../core-context.ts';
 import type { OutgoingMessage } from '../../message.ts';
 import { encodeMessage, MessageView } from '../../message-codec.ts';
 import type { DispatchMode, MessageSelector, PeekedMessage } from '../../queue-types.ts';
-import { pauseOf, wantedBy } from '../dispatch/consumer-rotation.ts';
+import { pauseOf, wantedBy } from '../state/consumer-rotation.ts';
 import { electIfDue, isServed } from '../dispatch/single-active.ts';
 import { ExpectedArrivals } from './expected-arrivals.ts';
-import type { GroupedQueue } from './grouped-queue.ts';
-import { groupKeyIn } from './keyed-groups.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import { groupKeyIn } from '../state/keyed-groups.ts';
 
 /** The oldest waiting receives that are counted, which bounds the cost of a send. */
 const WAITERS_COUNTED_MAX = 1000;
+
+/**
+ * Which of a queue's arriving messages a waiting receiver will take. It is kept only for a queue that refuses messages at a length
+ * limit, while that depends on a message's key or a selector.
+ */
+const expectedArrivals = new WeakMap<GroupedQueue, ExpectedArrivals>();
 
 export type DemandContext = Pick<CoreContext, 'queues' | 'translators' | 'clock' | 'log'>;
 
@@ -57,9 +63,9 @@ export class Demand {
     if (queue.pause?.isOverdue !== true) this.#countReceivers();
     this.ready = this.#takeReady();
     if (this.#isOneForEachKey || this.#selectors !== undefined) {
-      this.#expected = queue.expected ??= new ExpectedArrivals();
+      this.#expected = expectedArrivals.getOrInsertComputed(queue, () => new ExpectedArrivals());
       this.#expected.keepLast(queue.base.arriving);
-    } else queue.expected = undefined;
+    } else expectedArrivals.delete(queue);
     this.arriving = this.#use(this.#expected?.taken ?? queue.base.arriving);
   }
 

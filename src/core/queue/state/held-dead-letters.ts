@@ -1,5 +1,5 @@
 import type { ChannelName } from '../../channel-name.ts';
-import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
 import type { DeadLetterReason } from '../../queue-types.ts';
 
 /*

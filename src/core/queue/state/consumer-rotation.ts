@@ -1,8 +1,8 @@
 import { LinkedList, type Link } from '../../../base/linked-list.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { ConsumeRequest } from '../../queue-types.ts';
-import type { Queue } from '../state/grouped-queue.ts';
-import type { Pause } from '../state/pauses.ts';
+import type { Queue } from './grouped-queue.ts';
+import type { Pause } from './pauses.ts';
 
 /** Finds the ready messages of one queue that a selector wants. */
 export interface Selection {
