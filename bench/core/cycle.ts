@@ -53,7 +53,7 @@ async function cycleRun(job: CoreJob, seconds: number) {
   const producers = Array.from({ length: PRODUCERS }, async () => {
     while (goesOn()) {
       const sequence = ledger.send();
-      const [outcome] = await broker.send([message(queue, sequence)]);
+      const [outcome] = await broker.send([message(queue, sequence)], { form: 'send' });
       if (outcome?.ok !== true) throw outcome?.error ?? new Error('a send had no outcome');
       ledger.confirm(sequence);
     }

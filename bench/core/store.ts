@@ -40,7 +40,7 @@ export function message(channel: ChannelName, sequence: number): OutgoingMessage
 
 /** Throws unless every outcome is a success. */
 export async function sendAll(broker: OpenBroker, messages: readonly OutgoingMessage[]): Promise<void> {
-  for (const outcome of await broker.send(messages)) if (!outcome.ok) throw outcome.error;
+  for (const outcome of await broker.send(messages, { form: 'send' })) if (!outcome.ok) throw outcome.error;
 }
 
 /** `outstanding` producers, each with one durable send of one message open; gives the number sent. */
@@ -53,7 +53,8 @@ export async function produce(
   await Promise.all(
     Array.from({ length: outstanding }, async () => {
       for (let one = next(); one !== undefined; one = next()) {
-        for (const outcome of await broker.send([one])) if (!outcome.ok) throw outcome.error;
+        for (const outcome of await broker.send([one], { form: 'send' }))
+          if (!outcome.ok) throw outcome.error;
         sent++;
       }
     }),

@@ -32,7 +32,10 @@ for (let first = 0; first < queues; first += BATCH) {
   );
   await broker.change(channels.map((channel) => ({ do: 'create-queue', channel })));
   for (const channel of channels) {
-    await broker.send(Array.from({ length: held + 1 }, () => ({ channel, body: Buffer.from('hello') })));
+    await broker.send(
+      Array.from({ length: held + 1 }, () => ({ channel, body: Buffer.from('hello') })),
+      { form: 'send' },
+    );
     const connection = { id: `amqp-${channel}`, address: '127.0.0.1:1' };
     await broker.receive({
       channel,

@@ -48,7 +48,10 @@ for (let first = 0; first < queues; first += BATCH) {
     (_, i) => `orders-${first + i}` as ChannelName,
   );
   await running.broker.change(channels.map((channel) => ({ do: 'create-queue', channel })));
-  await running.broker.send(channels.map((channel) => ({ channel, body: Buffer.from('hello') })));
+  await running.broker.send(
+    channels.map((channel) => ({ channel, body: Buffer.from('hello') })),
+    { form: 'send' },
+  );
 }
 
 const { port } = running.address('api');

@@ -148,7 +148,7 @@ describe('a feature that needs new records, in a cluster', () => {
       const { broker } = await cluster.join('gateway');
       const channel = channelName('jobs');
       await broker.change([{ do: 'create-queue', channel, at: 'home' }]);
-      await broker.send([{ channel, body: Buffer.from('kept') }]);
+      await broker.send([{ channel, body: Buffer.from('kept') }], { form: 'send' });
       const written = vi.spyOn(WatchedJournal.prototype, 'writeCheckpoint');
       onTestFinished(() => written.mockRestore());
       let ended: unknown;

@@ -27,7 +27,10 @@ describe('a message without a deadline that is settled while NATS elects a leade
       const { node, broker } = await cluster.join();
       onTestFinished(() => cluster.stop().finally(() => clearInterval(running)));
       await broker.change([{ do: 'create-queue', channel, at: ON_CONTROLLER }]);
-      await broker.send(['a', 'b'].map((text) => ({ channel, body: Buffer.from(text) })));
+      await broker.send(
+        ['a', 'b'].map((text) => ({ channel, body: Buffer.from(text) })),
+        { form: 'send' },
+      );
       const tokens = await broker.receive({ channel, dispatchMode, max: 1, waitMs: 0 });
       const held = vi.spyOn(node.own.get(CONTROLLER)!.leadership, 'held', 'get').mockReturnValue(false);
       const settled = Promise.allSettled([broker.settle({ tokens, settlement })]);
@@ -71,7 +74,7 @@ describe.each([{ kind: 'reject' }, { kind: 'nack', cause: 'failed', to: 'origin'
         { do: 'create-queue', channel: dead },
         { do: 'create-queue', channel, settings: { deadLetter: policy } },
       ]);
-      await broker.send([{ channel, body: Buffer.from('a') }]);
+      await broker.send([{ channel, body: Buffer.from('a') }], { form: 'send' });
       const tokens = await broker.receive({ channel, dispatchMode, max: 1, waitMs: 0 });
       const own = node.own.get(1)!.broker;
       const change = vi.spyOn(own, 'change').mockRejectedValue(error);

@@ -14,11 +14,14 @@ it("carries what events need from a node without partitions to the queue's leade
   const channel = named('q');
   await broker.change([{ do: 'create-queue', channel, settings: {} }]);
   const provenance = { source: named('topic'), parentId: 'parent' };
-  await broker.send([
-    message('q', 'a', { id: 'a', provenance }),
-    message('q', 'b', { id: 'b', provenance }),
-    message('q', 'c', { id: 'c' }),
-  ]);
+  await broker.send(
+    [
+      message('q', 'a', { id: 'a', provenance }),
+      message('q', 'b', { id: 'b', provenance }),
+      message('q', 'c', { id: 'c' }),
+    ],
+    { form: 'send' },
+  );
   const dispatchMode = { kind: 'lease', leaseMs: 600_000 } as const;
   const tokens = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode, consumer: 'worker' });
   await broker.settle({

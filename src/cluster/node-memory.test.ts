@@ -11,10 +11,15 @@ it("applies the memory limit to the sum of a node's partitions, both when raisin
   const { catalog } = node.access;
   expect(catalog.partitionOf({ queue: large })).not.toBe(catalog.partitionOf({ queue: small }));
   const takes = (channel: ChannelName, count: number): Promise<boolean | undefined> =>
-    broker.send(Array.from({ length: count }, () => ({ channel, body: Buffer.from('x') }))).then(
-      ([outcome]) => outcome?.ok,
-      () => false,
-    );
+    broker
+      .send(
+        Array.from({ length: count }, () => ({ channel, body: Buffer.from('x') })),
+        { form: 'send' },
+      )
+      .then(
+        ([outcome]) => outcome?.ok,
+        () => false,
+      );
   expect(await takes(small, 1)).toBe(true);
   for (let i = 0; i < 20; i++) await takes(large, 500);
   expect(await takes(small, 1)).toBe(false);

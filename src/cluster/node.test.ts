@@ -105,9 +105,9 @@ describe('the catalog', () => {
   it('gives a recreated queue no messages of the old one, even in the same partition', async () => {
     cluster = new MemoryCluster({ partitions: 2 });
     const [, { broker }] = [await cluster.join(), await cluster.join('gateway')];
-    await broker.send([to(a, 'old')], { createMissing: true });
+    await broker.send([to(a, 'old')], { form: 'send', createMissing: true });
     await Promise.all([broker.change([{ do: 'delete-queue', channel: a }]), broker.change(make(a))]);
-    await broker.send([to(a, 'new')]);
+    await broker.send([to(a, 'new')], { form: 'send' });
     expect(await texts(broker, a)).toEqual(['new']);
   });
 
@@ -176,7 +176,7 @@ describe('calls', () => {
     const [, , { broker }] = await threeNodes();
     await broker.change(make(...ALL));
     const batch = [to(a, '1'), to(b, '2'), to(channelName('none'), '3'), to(a, '4'), to(d, '5')];
-    const outcomes = await broker.send(batch);
+    const outcomes = await broker.send(batch, { form: 'send' });
     expect(outcomes.map((one) => (one.ok ? `${one.channel}${one.sequence}` : one.error.kind))).toEqual([
       'a1',
       'b1',
@@ -197,7 +197,7 @@ describe('calls', () => {
     const [, , { broker }] = await threeNodes();
     const sent: Promise<unknown>[] = [];
     for (let i = 0; i < 40; i++) {
-      sent.push(broker.send([to(a, String(i))], { createMissing: true }));
+      sent.push(broker.send([to(a, String(i))], { form: 'send', createMissing: true }));
       await (i % 2 === 0 ? Promise.resolve() : new Promise((resolve) => setImmediate(resolve)));
     }
     await Promise.all(sent);
@@ -206,7 +206,7 @@ describe('calls', () => {
 
   it('acknowledge in several partitions together with a send, and acknowledge nothing if the send is refused', async () => {
     const [, , { broker }] = await threeNodes();
-    await broker.send([to(a, '1'), to(b, '2')], { createMissing: true });
+    await broker.send([to(a, '1'), to(b, '2')], { form: 'send', createMissing: true });
     const taken = await Promise.all(
       [a, b].map((channel) => broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: LEASE })),
     );
@@ -214,7 +214,7 @@ describe('calls', () => {
       await broker.refresh([a, b]);
       return [a, b].map((channel) => broker.queueStats(channel)?.inFlight);
     };
-    const options = { acks: taken.flat(), allOrNothing: true };
+    const options = { form: 'move', allOrNothing: true, onlyAsLeader: false, acks: taken.flat() } as const;
     expect(await broker.send([to(c, '3')], options)).toMatchObject([{ ok: false }]);
     expect(await inFlight()).toEqual([1, 1]);
     await broker.send([to(c, '3')], { ...options, createMissing: true });
@@ -223,7 +223,7 @@ describe('calls', () => {
 
   it('with if-empty do not delete a non-empty queue of another partition', async () => {
     const [controller] = await threeNodes();
-    await controller.broker.send([to(a, '1')], { createMissing: true });
+    await controller.broker.send([to(a, '1')], { form: 'send', createMissing: true });
     const deleted = controller.broker.change([{ do: 'delete-queue', channel: a, ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
   });
@@ -245,7 +245,7 @@ describe('calls', () => {
     const deleted = controller.broker
       .change([{ do: 'delete-queue', channel, ifEmpty: true }])
       .catch(() => undefined);
-    const [sent] = await controller.broker.send([to(channel, '1')]);
+    const [sent] = await controller.broker.send([to(channel, '1')], { form: 'send' });
     await deleted;
     expect([sent?.ok, controller.broker.queueStats(channel)?.ready]).toEqual([true, 1]);
   });
@@ -258,10 +258,10 @@ describe('when partitions move', () => {
     const channel = ALL.find((queue) => other.node.placement.owns({ queue })) as ChannelName;
     const hold = await node.placement.holds.take([channel]);
     await other.stop();
-    const sent = ['1', '2'].map((text) => broker.send([to(channel, text)]));
+    const sent = ['1', '2'].map((text) => broker.send([to(channel, text)], { form: 'send' }));
     await broker.refresh([channel]);
     expect(broker.queueStats(channel)?.bytes).toBe(0);
-    await Promise.all([hold.release(), ...sent, broker.send([to(channel, '3')])]);
+    await Promise.all([hold.release(), ...sent, broker.send([to(channel, '3')], { form: 'send' })]);
     expect(await texts(broker, channel)).toEqual(['1', '2', '3']);
     await expect(broker.change([hold.end])).rejects.toMatchObject({ errorCode: 'version-conflict' });
   });
@@ -278,7 +278,7 @@ describe('when partitions move', () => {
     })();
     while (!state.isOver) {
       const text = String(sent.length);
-      sent.push(Promise.all(ALL.map((channel) => broker.send([to(channel, text)]))));
+      sent.push(Promise.all(ALL.map((channel) => broker.send([to(channel, text)], { form: 'send' }))));
       await new Promise((resolve) => setTimeout(resolve, 0));
     }
     await Promise.all([moves, ...sent]);
@@ -299,9 +299,9 @@ describe('when partitions move', () => {
       onDeliveries,
       onCancel: (why) => cancels.push(why),
     });
-    await broker.send([to(channel, '1'), to(channel, '2')]);
+    await broker.send([to(channel, '1'), to(channel, '2')], { form: 'send' });
     await other.stop();
-    await broker.send([to(channel, '3'), to(channel, '4')]);
+    await broker.send([to(channel, '3'), to(channel, '4')], { form: 'send' });
     await expect.poll(() => got.map(decodeBody)).toEqual(['1', '2', '3']);
     await cluster.arrived();
     expect(got).toHaveLength(3);
@@ -329,7 +329,10 @@ describe('when partitions move', () => {
   it("a node's counts include a partition that it hands over while it waits for the other nodes' counts", async () => {
     const [controller, other] = await threeNodes();
     await controller.broker.change(make(...ALL));
-    await controller.broker.send(ALL.map((channel) => to(channel, 'x')));
+    await controller.broker.send(
+      ALL.map((channel) => to(channel, 'x')),
+      { form: 'send' },
+    );
     const answer = Promise.withResolvers<undefined>();
     for (const partition of controller.node.own.all()) {
       const stats = partition.stats.bind(partition);
@@ -363,7 +366,7 @@ describe('when partitions move', () => {
     controller.node.takePartitions();
     const left = other.node.leave(400);
     await expect.poll(() => rest).toHaveBeenCalled();
-    await controller.broker.send([to(a, 'meanwhile')]);
+    await controller.broker.send([to(a, 'meanwhile')], { form: 'send' });
     expect(cluster.ledPartitionOf({ queue: a })).toBe(other);
     written.resolve(undefined);
     await left;
@@ -386,7 +389,7 @@ describe('when partitions move', () => {
     const [controller, other, { broker }] = await threeNodes();
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
     await broker.change([{ do: 'set-alias', alias: channelName('also'), channel: a }]);
     await controller.stop();
@@ -400,7 +403,7 @@ describe('when partitions move', () => {
     const [controller, other, { broker }] = await threeNodes();
     await broker.send(
       ALL.map((channel) => to(channel, channel)),
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
     other.bus.isIsolated = true;
     other.bus.cut();
@@ -426,7 +429,10 @@ describe('when partitions move', () => {
     const [controller, other, gateway] = await threeNodes({ largeBytes: 200_000 });
     await gateway.broker.change(make(...ALL));
     const large = ALL.find((queue) => cluster.ledPartitionOf({ queue }) === other) as ChannelName;
-    await gateway.broker.send(Array.from({ length: 10_000 }, () => to(large, 'x')));
+    await gateway.broker.send(
+      Array.from({ length: 10_000 }, () => to(large, 'x')),
+      { form: 'send' },
+    );
     const followed = ({ id, node }: MemoryNode) =>
       reportOf({ id, about: node.about() }).follows.map((one) => one.partition);
     await expect.poll(() => followed(controller)).toEqual([partitionOf(controller, large)]);

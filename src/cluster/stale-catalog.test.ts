@@ -51,7 +51,10 @@ async function twoNodes(atLeastOnce = false) {
     return (await broker.peek(channel, count)).map(({ message }) => Buffer.from(message.body).toString());
   };
   const send = (texts: string[]) =>
-    broker.send(texts.map((text) => ({ channel: source, body: Buffer.from(text) })));
+    broker.send(
+      texts.map((text) => ({ channel: source, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
   return { cluster, broker, holds: node.placement.holds, other, source, isolate, send, expire, arrivedIn };
 }
 

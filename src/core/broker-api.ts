@@ -16,12 +16,12 @@ import type {
   PurgeResult,
   PurgeScope,
   ReceiveRequest,
-  SendOptions,
   SendOutcome,
   SettleRequest,
   SettleResult,
   ResourceAlarm,
 } from './queue-types.ts';
+import type { SendOptions } from './send-types.ts';
 import type {
   AppendOptions,
   AppendResult,
@@ -53,7 +53,7 @@ export interface Alias {
 export interface Broker {
   // Queues ---------------------------------------------------------------------------------------------------
   /** Stores a batch as one atomic entry, and resolves when it is durable. Outcomes are in batch order. */
-  send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]>;
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]>;
   /** The current resource alarms. Empty while sends are accepted. */
   resourceAlarms(): readonly ResourceAlarm[];
   /**

@@ -68,7 +68,8 @@ async function serve(journal: Journal, whileLoading?: (life: BrokerLife) => void
   whileLoading?.(life);
   await life.recover(undefined);
   const broker = new LocalBroker(life);
-  const send = (text: string) => broker.send([{ channel, body: Buffer.from(text) }], { createMissing: true });
+  const send = (text: string) =>
+    broker.send([{ channel, body: Buffer.from(text) }], { form: 'send', createMissing: true });
   const problems = (level: string) =>
     log.lines.filter((line) => line.level === level).map(({ fields }) => fields['problem']);
   return { life, broker, send, problems };

@@ -63,12 +63,16 @@ describe("the core's limits", () => {
     });
     await broker.change([{ do: 'create-queue', channel: queue, settings: { subChannelMarks: ['.g.'] } }]);
     const tags = new Map([['key', 'a longer value']]);
-    expect(await kindOf(broker.send([{ ...message('x'), tags }]))).toBe('limit');
-    expect(await kindOf(broker.send([message('1'), message('2'), message('3')]))).toBe('limit');
-    expect(await kindOf(broker.send([message('12345678'), message('12345678')]))).toBe('limit');
-    const [first] = await broker.send([message('a', on('q.g.a'))]);
+    expect(await kindOf(broker.send([{ ...message('x'), tags }], { form: 'send' }))).toBe('limit');
+    expect(await kindOf(broker.send([message('1'), message('2'), message('3')], { form: 'send' }))).toBe(
+      'limit',
+    );
+    expect(await kindOf(broker.send([message('12345678'), message('12345678')], { form: 'send' }))).toBe(
+      'limit',
+    );
+    const [first] = await broker.send([message('a', on('q.g.a'))], { form: 'send' });
     expect(first?.ok).toBe(true);
-    const [second] = await broker.send([message('b', on('q.g.b'))]);
+    const [second] = await broker.send([message('b', on('q.g.b'))], { form: 'send' });
     expect(second).toMatchObject({ ok: false, error: { kind: 'limit' } });
     expect(await kindOf(broker.append([message('e', on('one'))], { createMissing: true }))).toBe('ok');
     expect(await kindOf(broker.append([message('e', on('two'))], { createMissing: true }))).toBe('limit');
@@ -87,7 +91,7 @@ describe("the core's limits", () => {
     expect(() => broker.consume(consume)).toThrow('Too many consumers');
     faults.lowSpace = true;
     expect(broker.stats().resourceAlarm).toMatch(/disk/);
-    expect(await kindOf(broker.send([message('x')]))).toBe('unavailable');
+    expect(await kindOf(broker.send([message('x')], { form: 'send' }))).toBe('unavailable');
     await broker.close();
     expect(await waiting).toEqual([]);
     expect(await kindOf(broker.change([]))).toBe('draining');
@@ -96,16 +100,17 @@ describe("the core's limits", () => {
   it('refuse sends while memory is short, and accept them again afterwards', async () => {
     const { broker } = await open({ memoryBytesMax: 2048 + 40 });
     await broker.change([{ do: 'create-queue', channel: queue }]);
-    await broker.send([message('1')]);
-    expect(await kindOf(broker.send([message('2')]))).toBe('unavailable');
+    await broker.send([message('1')], { form: 'send' });
+    expect(await kindOf(broker.send([message('2')], { form: 'send' }))).toBe('unavailable');
     await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
-    expect(await kindOf(broker.send([message('2')]))).toBe('ok');
+    expect(await kindOf(broker.send([message('2')], { form: 'send' }))).toBe('ok');
   });
 
   it('refuse invalid names in every operation', async () => {
     const { broker } = await open();
     await broker.change([{ do: 'create-queue', channel: queue, settings: { subChannelMarks: ['.g.'] } }]);
     const [bad, badSub] = await broker.send([message('x', on('a b')), message('x', on('q.g.*'))], {
+      form: 'send',
       createMissing: true,
     });
     expect([bad?.ok, badSub?.ok]).toEqual([false, false]);
@@ -138,7 +143,7 @@ describe('changes', () => {
       { do: 'create-log', channel: on('log') },
       { do: 'set-alias', alias: on('alias'), channel: queue },
     ]);
-    await broker.send([message('x', on('q.g.a'))]);
+    await broker.send([message('x', on('q.g.a'))], { form: 'send' });
     const refused: [Change, string][] = [
       [{ do: 'create-queue', channel: queue }, 'already-exists'],
       [{ do: 'create-log', channel: on('log') }, 'already-exists'],
@@ -224,7 +229,7 @@ describe('changes', () => {
     const world = await open();
     const { broker, faults } = world;
     await broker.change([{ do: 'create-queue', channel: queue }]);
-    await broker.send([message('1')]);
+    await broker.send([message('1')], { form: 'send' });
     const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     faults.holdCommits = true;
     const creating = kindOf(broker.change([{ do: 'create-queue', channel: on('late') }]));
@@ -236,7 +241,7 @@ describe('changes', () => {
     faults.holdCommits = false;
     expect(await creating).toBe('unavailable');
     expect(broker.queueStats(on('late'))?.ready).toBe(1);
-    await broker.send([message('2')]);
+    await broker.send([message('2')], { form: 'send' });
     expect((await replay(world)).broker.queueStats(on('late'))?.ready).toBe(1);
   });
 
@@ -258,7 +263,7 @@ describe('a broker', () => {
     await world.broker.change([{ ...groupedQueue, channel: on('other') }]);
     const ids: string[] = [];
     for (const name of ['q.g.a', 'other.g.a', 'q', 'q.g.b', 'other.g.a', 'other', 'q.g.a']) {
-      const [sent] = await world.broker.send([message('x', on(name))]);
+      const [sent] = await world.broker.send([message('x', on(name))], { form: 'send' });
       const receive = { channel: on(name), max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } } as const;
       const [read] = await world.broker.receive(receive);
       expect(sent?.ok && sent.id).toBe(read?.message.id);
@@ -275,7 +280,7 @@ describe('a broker', () => {
       { do: 'create-queue', channel: queue, settings: { deadLetter } },
       { do: 'create-queue', channel: on('dead') },
     ]);
-    await world.broker.send([{ ...message('x'), policy: { expirationMs: 500 } }]);
+    await world.broker.send([{ ...message('x'), policy: { expirationMs: 500 } }], { form: 'send' });
     await world.broker.receive({
       channel: queue,
       max: 1,
@@ -305,7 +310,7 @@ describe('a broker', () => {
         { do: 'create-queue', channel: queue, settings },
         { do: 'create-queue', channel: on('dead') },
       ]);
-      await world.broker.send([{ ...message('x'), policy }]);
+      await world.broker.send([{ ...message('x'), policy }], { form: 'send' });
       const take = () =>
         world.broker.receive({
           channel: queue,
@@ -329,7 +334,10 @@ describe('a broker', () => {
       { do: 'create-queue', channel: queue, settings: { dedupWindowMs: 1000 } },
       { do: 'create-queue', channel: on('other') },
     ]);
-    await broker.send(['1', '2', '3', '4', '5'].map((body) => ({ ...message(body), dedupId: body })));
+    await broker.send(
+      ['1', '2', '3', '4', '5'].map((body) => ({ ...message(body), dedupId: body })),
+      { form: 'send' },
+    );
     const d = await broker.receive({ channel: queue, max: 4, waitMs: 0, dispatchMode: lease });
     await broker.settle({ tokens: [d[0]!], settlement: { kind: 'extend', leaseMs: 5000 } });
     await broker.settle({ tokens: [d[1]!], settlement: { kind: 'nack', cause: 'failed', to: 'tail' } });
@@ -341,7 +349,7 @@ describe('a broker', () => {
     world = await replay(world);
     expect(world.broker.queueStats(queue)).toMatchObject({ ready: 2, delayed: 1, inFlight: 1 });
     expect(world.broker.queueStats(on('other'))?.ready).toBe(1);
-    const [again] = await world.broker.send([{ ...message('x'), dedupId: '1' }]);
+    const [again] = await world.broker.send([{ ...message('x'), dedupId: '1' }], { form: 'send' });
     expect(again).toMatchObject({ ok: true, duplicate: true });
     await world.broker.purge(queue, { ready: true, delayed: true, inFlight: true });
     world = await replay(world);

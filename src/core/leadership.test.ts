@@ -29,7 +29,8 @@ describe('a broker that may no longer be the leader', () => {
     await send('b');
   });
 
-  const send = (body: string): Promise<unknown> => broker.send([{ channel, body: Buffer.from(body) }]);
+  const send = (body: string): Promise<unknown> =>
+    broker.send([{ channel, body: Buffer.from(body) }], { form: 'send' });
   const receive = (waitMs = 0): Promise<readonly Delivery[]> =>
     broker.receive({ channel, max: 1, waitMs, dispatchMode: lease });
   const unavailable = { kind: 'unavailable' };

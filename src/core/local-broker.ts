@@ -29,7 +29,7 @@ import {
 import type { OutgoingMessage, Translator } from './message.ts';
 import type { OutboxRouter } from './outbox/outbox-router.ts';
 import { notLeader, UNCONTESTED } from './ports/leadership.ts';
-import { formOfSend } from './queue/enqueue/send-form.ts';
+import { formOfSend } from './queue/enqueue/forms.ts';
 import type { QueueService } from './queue/queue-service.ts';
 import type { DeadLetterRouter } from './dead-letter-types.ts';
 import type { QueueStats, RefreshOptions } from './queue-stats-types.ts';
@@ -43,12 +43,12 @@ import type {
   PurgeResult,
   PurgeScope,
   ReceiveRequest,
-  SendOptions,
   SendOutcome,
   SettleRequest,
   SettleResult,
   ResourceAlarm,
 } from './queue-types.ts';
+import type { SendOptions } from './send-types.ts';
 import { OwnedRegistry } from './registry/owned-registry.ts';
 import type { Change, RegistryEntry, RegistryView } from './registry/types.ts';
 import type { Faults } from './faults/faults.ts';
@@ -107,7 +107,7 @@ export class LocalBroker implements OpenBroker {
     return call();
   }
 
-  send(messages: readonly OutgoingMessage[], options: SendOptions = {}): Promise<readonly SendOutcome[]> {
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#queues).send(messages, options, formOfSend(options));
   }

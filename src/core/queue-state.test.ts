@@ -23,9 +23,9 @@ async function open(settings: Partial<QueueSettings> = {}) {
     { do: 'create-log', channel: log },
   ]);
   broker.setFanOut(log, [{ queue: channel }]);
-  await broker.send([{ channel: source, body }], { createMissing: true });
+  await broker.send([{ channel: source, body }], { form: 'send', createMissing: true });
   const acks = await broker.receive({ channel: source, ...LEASE });
-  const options = { acks, transfer: { positions: [], reports: [] } };
+  const options = { form: 'queue-transfer', allOrNothing: false, mayDrop: [], acks } as const;
   const transfers = [
     () => broker.send([{ channel, body }], options),
     () => broker.send([], { ...options, append: [{ channel: log, body }] }),
@@ -34,16 +34,16 @@ async function open(settings: Partial<QueueSettings> = {}) {
 }
 
 const leased = (settlement?: Settlement) => async (broker: Broker) => {
-  await broker.send([{ channel, body }]);
+  await broker.send([{ channel, body }], { form: 'send' });
   const tokens = await broker.receive({ channel, ...LEASE });
   if (settlement !== undefined) await broker.settle({ tokens, settlement, durable: true });
 };
 
 describe.each<[string, (broker: Broker) => unknown]>([
-  ['being written', (broker) => void broker.send([{ channel, body }])],
-  ['ready', (broker) => broker.send([{ channel, body }])],
-  ['delayed', (broker) => broker.send([{ channel, body, policy: { delayMs: 1000 } }])],
-  ['in a group', (broker) => broker.send([{ channel: channelName('q.g.1'), body }])],
+  ['being written', (broker) => void broker.send([{ channel, body }], { form: 'send' })],
+  ['ready', (broker) => broker.send([{ channel, body }], { form: 'send' })],
+  ['delayed', (broker) => broker.send([{ channel, body, policy: { delayMs: 1000 } }], { form: 'send' })],
+  ['in a group', (broker) => broker.send([{ channel: channelName('q.g.1'), body }], { form: 'send' })],
   ['leased', leased()],
   ['awaiting a retry', leased({ kind: 'nack', cause: 'failed', to: 'origin', delayMs: 1000 })],
   ['a held dead letter', leased({ kind: 'reject' })],

@@ -2,7 +2,7 @@ import type { Drop } from './drop-reasons.ts';
 import type { ChannelName } from './channel-name.ts';
 import type { BrokerError } from './errors.ts';
 import type { GroupLock } from './lock-types.ts';
-import type { GroupKeySettings, OutgoingMessage, StoredMessage } from './message.ts';
+import type { GroupKeySettings, StoredMessage } from './message.ts';
 import type { ConsumerConnection } from './waiting-types.ts';
 import type { Numbered } from './call-types.ts';
 import type { Nack } from './lease-ends.ts';
@@ -188,84 +188,8 @@ export interface SendRefusal {
 export type SendOutcome = SendResult | SendRefusal;
 
 export interface Ack extends LeaseToken {
-  /** What the removal means, for traces. It needs `needsValidAcks`, and does not cross nodes. */
+  /** What the removal means, for traces. It crosses nodes only in a `queue-transfer`. */
   readonly report?: SettleReport | undefined;
-}
-
-/** Background work does not combine `acks`, `needsValidAcks`, `onlyAsLeader` and `transfer` itself, but calls the kit's `move`. */
-export interface SendOptions extends Numbered {
-  /** Create missing queues with default settings instead of rejecting their messages. */
-  readonly createMissing?: boolean;
-  /** If one message is rejected, all are, and nothing is stored. */
-  readonly allOrNothing?: boolean;
-  /**
-   * Deliveries to acknowledge atomically with the send. They stay in flight if the batch is rejected or its
-   * write fails. Invalid tokens are ignored. The caller must not settle them in any other way meanwhile.
-   */
-  readonly acks?: readonly Ack[];
-  /** Makes an invalid token in `acks` fail the send with `lease-lost`. All connectors set it; programs that use `startPolymq` need not. */
-  readonly needsValidAcks?: boolean;
-  /**
-   * Events to append to logs atomically with the send. They are left out if the whole batch is rejected. If a
-   * log is missing, the send rejects with `not-found` and nothing is stored.
-   */
-  readonly append?: readonly OutgoingMessage[];
-  /**
-   * Lets waiting consumers that also set `early` get the messages before they are durable and the send
-   * resolves. A crash can then lose a delivered message. A disk error cannot, because the write is retried.
-   * With `call`, it applies only to a single message: see `EarlyEntry`.
-   */
-  readonly early?: boolean;
-  /**
-   * Keeps a batch for several partitions in one entry, as `allOrNothing`, `acks` and `append` do, instead of
-   * one per partition. The entry goes to the partition of the acks, else the events, else the first message.
-   * Remote messages go to its outbox; their outcomes have sequence 0 and confirm only that the queue exists.
-   */
-  readonly together?: boolean;
-  /**
-   * The send frees stored messages, so a resource alarm does not refuse it while there is room. Default: whether the send
-   * has `acks`.
-   */
-  readonly isMove?: boolean;
-  /**
-   * For a batch that holds the messages of many publishers. A queue that holds too much memory does not fail such a send. A
-   * queue that is not durable refuses its own messages, as a full queue does. A durable queue takes its messages, so ask
-   * `memoryRefusal` first. The batch does not count as a flood either, so send one such batch at a time.
-   */
-  readonly isShared?: boolean;
-  /**
-   * By default, a full storage quota fails the whole send. `each` refuses only the messages that reach it. `pass` skips the check, for a
-   * sender that has asked `StorageQuotas` about each publish, or whose confirmed messages cannot wait.
-   */
-  readonly quotas?: 'each' | 'pass';
-  /**
-   * For a batch in one entry, whose sender relies on what only the partition's leader knows, such as that its `acks` are valid. In a cluster, it
-   * rejects with `unavailable` instead of being forwarded to another leader.
-   */
-  readonly onlyAsLeader?: boolean;
-  /** Makes the send a transfer: its messages take the place of those that `acks` and the positions name, exactly once. */
-  readonly transfer?: Transfer | undefined;
-}
-
-/**
- * A transfer rejects with `lease-lost`, and stores nothing, if one of its acks is invalid or one of its positions has moved. So it is safe
- * to repeat one whose outcome is unknown. It has either acks or positions, all in one partition. It also rejects, with `no-room`, if a queue
- * would refuse a message or drop one for it. Its sender checks the rules of batch logs, and the room in other partitions' queues (`roomIn`).
- */
-export interface Transfer {
-  readonly positions: readonly PositionMove[];
-  /** What each of `acks` means, at the same index. */
-  readonly reports: readonly (SettleReport | undefined)[];
-  /** The queues that may drop their oldest messages for it, by their real names. */
-  readonly mayDrop?: readonly ChannelName[];
-}
-
-/** Advances a log's durable position, which must still be before the sequence `first`, past the sequence `last`. */
-export interface PositionMove {
-  readonly channel: ChannelName;
-  readonly durable: string;
-  readonly first: number;
-  readonly last: number;
 }
 
 /** A resource alarm. `disk`: the journal is full, failing or too slow. `memory`: use is over the limit. */

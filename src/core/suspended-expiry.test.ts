@@ -21,7 +21,7 @@ async function reopened(create: Change) {
   const first = await openBroker({ journal, clock, log: silentLog });
   await first.change([create]);
   const messages = [{ channel, body: Buffer.from('x'), dedupId: 'a' }];
-  await (create.do === 'create-log' ? first.append(messages) : first.send(messages));
+  await (create.do === 'create-log' ? first.append(messages) : first.send(messages, { form: 'send' }));
   await first.close();
   clock.advance(60 * MINUTE);
   clock.expirySuspendedAt = clock.now();
@@ -94,7 +94,7 @@ describe('a lease that was granted by a clock which may be ahead', () => {
       const first = await openBroker({ journal, clock: guess, log: silentLog });
       onTestFinished(() => first.close());
       await first.change([{ do: 'create-queue', channel }]);
-      await first.send([{ channel, body: Buffer.from('x') }]);
+      await first.send([{ channel, body: Buffer.from('x') }], { form: 'send' });
       const dispatchMode = { kind: 'lease', leaseMs: MINUTE } as const;
       const tokens = await first.receive({ channel, max: 1, waitMs: 0, dispatchMode });
       if (how === 'extended') await first.settle({ tokens, settlement: { kind: 'extend', leaseMs: MINUTE } });

@@ -17,11 +17,14 @@ describe('the overview', () => {
   it('adds up what all queues hold and did', async () => {
     for (const channel of ['a', 'b'] as ChannelName[]) {
       await broker.change([{ do: 'create-queue', channel }]);
-      await broker.send([
-        { channel, body: Buffer.from('x') },
-        { channel, body: Buffer.from('y') },
-        { channel, body: Buffer.from('z'), policy: { delayMs: 1000 } },
-      ]);
+      await broker.send(
+        [
+          { channel, body: Buffer.from('x') },
+          { channel, body: Buffer.from('y') },
+          { channel, body: Buffer.from('z'), policy: { delayMs: 1000 } },
+        ],
+        { form: 'send' },
+      );
     }
     const dispatchMode = { kind: 'lease', leaseMs: 1000 } as const;
     const tokens = await broker.receive({ channel: 'a' as ChannelName, max: 2, waitMs: 0, dispatchMode });

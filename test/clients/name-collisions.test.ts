@@ -34,7 +34,7 @@ const create = (broker: OpenBroker, name: string, subChannelMarks: readonly stri
   broker.change([{ do: 'create-queue', channel: channelName(name), settings: { subChannelMarks } }]);
 
 const send = (broker: OpenBroker, name: string, body: string) =>
-  broker.send([{ channel: channelName(name), body: Buffer.from(body) }]);
+  broker.send([{ channel: channelName(name), body: Buffer.from(body) }], { form: 'send' });
 
 async function bodies(broker: OpenBroker, name: string): Promise<string[]> {
   return (await broker.peek(channelName(name), 100)).map(({ message }) =>

@@ -15,7 +15,10 @@ const api = (): AdminApi => new AdminApi(broker());
 const publish = (kind: string, id: string, body: string, more = {}) =>
   api().call('POST', `${pathOf(kind, id)}/publish`, { body, ...more });
 const send = (channel: string, bodies: readonly Buffer[]) =>
-  broker().broker.send(bodies.map((body) => ({ channel: channelName(channel), body })));
+  broker().broker.send(
+    bodies.map((body) => ({ channel: channelName(channel), body })),
+    { form: 'send' },
+  );
 
 it.each(EACH_DRIVER)(
   'Watched: %s shows each message once, and its consumer still gets it',

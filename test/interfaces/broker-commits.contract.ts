@@ -33,7 +33,7 @@ export function commitsContract(f: Fixture): void {
     it('settles, cancels and sends together, with delays, duplicates and copies', async () => {
       const targets = ['a', 'b', 'c', 'd'].map(on);
       for (const channel of [queue, ...targets]) await f.create(channel, { dedupWindowMs: 60_000 });
-      await f.broker.send([message('1'), message('later', { policy: { delayMs: 5000 } })]);
+      await f.broker.send([message('1'), message('later', { policy: { delayMs: 5000 } })], { form: 'send' });
       const [token] = await f.receive();
       const original = message('copied', { channel: targets[0]! });
       const sends = [

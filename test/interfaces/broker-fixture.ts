@@ -68,7 +68,10 @@ export class Fixture {
   }
 
   async send(...bodies: string[]): Promise<void> {
-    const outcomes = await this.broker.send(bodies.map((body) => message(body)));
+    const outcomes = await this.broker.send(
+      bodies.map((body) => message(body)),
+      { form: 'send' },
+    );
     expect(outcomes.every((outcome) => outcome.ok)).toBe(true);
   }
 

@@ -5,7 +5,7 @@ export function limitsContract(f: Fixture): void {
   describe('length limits and retention', () => {
     it('refuses what is over the bound of a queue, within one batch too', async () => {
       await f.create(queue, { maxLength: 2, overflow: 'reject' });
-      const outcomes = await f.broker.send([message('1'), message('2'), message('3')]);
+      const outcomes = await f.broker.send([message('1'), message('2'), message('3')], { form: 'send' });
       expect(outcomes.map((outcome) => (outcome.ok ? 'ok' : outcome.error.kind))).toEqual([
         'ok',
         'ok',
@@ -29,7 +29,10 @@ export function limitsContract(f: Fixture): void {
       expect(await f.ready()).toEqual(['6', '7']);
       consumer.cancel();
       // Likewise when they come from another queue.
-      await f.broker.send(['8', '9'].map((body) => message(body, { channel: on('other') })));
+      await f.broker.send(
+        ['8', '9'].map((body) => message(body, { channel: on('other') })),
+        { form: 'send' },
+      );
       const tokens = await f.receive({ channel: on('other') });
       await f.broker.settle({ tokens, settlement: { kind: 'move', channel: queue }, durable: true });
       expect(await f.ready()).toEqual(['8', '9']);
@@ -37,7 +40,9 @@ export function limitsContract(f: Fixture): void {
 
     it('counts uncommitted messages against the byte limit of a queue that refuses overflow', async () => {
       await f.create(queue, { maxLengthBytes: 100, overflow: 'reject' });
-      const sends = ['a', 'b', 'c'].map((body) => f.broker.send([message(body.repeat(60))]));
+      const sends = ['a', 'b', 'c'].map((body) =>
+        f.broker.send([message(body.repeat(60))], { form: 'send' }),
+      );
       const outcomes = (await Promise.all(sends)).map(([outcome]) => outcome?.ok);
       expect(outcomes).toEqual([true, false, false]);
     });
@@ -45,7 +50,10 @@ export function limitsContract(f: Fixture): void {
     it('applies the byte limit to bodies only', async () => {
       await f.create(queue, { maxLengthBytes: 10 });
       const tags = new Map([['key', 'a longer value than the bound']]);
-      await f.broker.send(['aaaa', 'bbbb', 'cccc'].map((body) => message(body, { tags })));
+      await f.broker.send(
+        ['aaaa', 'bbbb', 'cccc'].map((body) => message(body, { tags })),
+        { form: 'send' },
+      );
       expect(await f.ready()).toEqual(['bbbb', 'cccc']);
     });
 
@@ -101,7 +109,7 @@ export function limitsContract(f: Fixture): void {
 
     it("does not count a message whose delay is longer than the queue's retention", async () => {
       await f.create(queue, { retentionMs: 10_000 });
-      await f.broker.send([message('late', { policy: { delayMs: 12_000 } })]);
+      await f.broker.send([message('late', { policy: { delayMs: 12_000 } })], { form: 'send' });
       f.harness.clock.advance(11_000);
       await f.send('young');
       // Its delay ends behind a younger message, so checking only the front of the queue would miss it.

@@ -12,7 +12,10 @@ export function locksContract(f: Fixture): void {
     f.create(queue, { subChannelMarks: ['.g.'], ...settings });
   /** The first letter of a body names its group. */
   const send = (...bodies: string[]) =>
-    f.broker.send(bodies.map((body) => message(body, { channel: group(body[0]!) })));
+    f.broker.send(
+      bodies.map((body) => message(body, { channel: group(body[0]!) })),
+      { form: 'send' },
+    );
   const acquire = (more: Partial<AcquireRequest> = {}) =>
     f.broker.groupLocks.acquire({ channel: queue, lockMs: 1000, waitMs: 0, ...more });
   const lockOf = async (id: string): Promise<AcquiredLock> => (await acquire({ group: group(id) }))!;
@@ -161,7 +164,9 @@ export function locksContract(f: Fixture): void {
       ['tail', ['ready a2', 'ready a1']],
     ] as const)('places a message that is due in its group by dueTo: %s', async (dueTo, order) => {
       await create({ dueTo });
-      await f.broker.send([message('a1', { channel: group('a'), policy: { delayMs: 100 } })]);
+      await f.broker.send([message('a1', { channel: group('a'), policy: { delayMs: 100 } })], {
+        form: 'send',
+      });
       await send('a2');
       expect(await everything(f)).toEqual(['delayed a1', 'ready a2']);
       f.harness.clock.advance(200);

@@ -33,6 +33,7 @@ export function orderContract(f: Fixture): void {
       bodies
         .split(' ')
         .map((body) => message(body, body.length > 1 ? { priority: Number(body.slice(1)) } : {})),
+      { form: 'send' },
     );
   const takeAll = async (): Promise<string> => (await f.receive({ max: 100 })).map(text).join(' ');
   const requeue = (tokens: readonly Delivery[], to: 'origin' | 'tail' = 'origin') =>

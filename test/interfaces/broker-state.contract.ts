@@ -8,13 +8,13 @@ export function stateContract(f: Fixture): void {
     const delayed = (body: string, channel = on('orders.g.a')) =>
       message(body, { channel, policy: { delayMs: 60_000 } });
     await f.create(queue, { subChannelMarks: ['.g.'] });
-    await f.broker.send([delayed('before'), delayed('unordered', queue)]);
+    await f.broker.send([delayed('before'), delayed('unordered', queue)], { form: 'send' });
     await Promise.all([
       f.broker.change([{ do: 'update-queue', channel: queue, settings: { orderedDelayMsMax: 5_000 } }]),
       // Behind the change's entry, which is written in a microtask, and before it takes effect.
-      Promise.resolve().then(() => f.broker.send([delayed('meanwhile')])),
+      Promise.resolve().then(() => f.broker.send([delayed('meanwhile')], { form: 'send' })),
     ]);
-    expect(await f.broker.send([delayed('after')])).toMatchObject([
+    expect(await f.broker.send([delayed('after')], { form: 'send' })).toMatchObject([
       { delayedTo: f.harness.clock.now() + 5_000 },
     ]);
     f.broker = await f.harness.crash();
@@ -163,10 +163,10 @@ export function stateContract(f: Fixture): void {
       await f.create(queue, { subChannelMarks: ['.g.'] });
       await f.broker.change([{ do: 'set-alias', alias: on('other'), channel: queue }]);
       expect(f.broker.resolve(on('other.g.x'))).toBe('orders.g.x');
-      await f.broker.send([
-        message('1', { channel: on('other') }),
-        message('2', { channel: on('other.g.x') }),
-      ]);
+      await f.broker.send(
+        [message('1', { channel: on('other') }), message('2', { channel: on('other.g.x') })],
+        { form: 'send' },
+      );
       expect((await f.receive({ channel: on('other') })).map((d) => d.channel)).toEqual([
         queue,
         'orders.g.x',
@@ -196,13 +196,16 @@ export function stateContract(f: Fixture): void {
         { do: 'put', kind: 'k', key: 'a', value: { n: 1 } },
       ]);
       await f.broker.append([message('e1', { channel: log })], { createMissing: true });
-      await f.broker.send([message('m', { channel: on('memory') })]);
-      await f.broker.send([
-        message('1', { dedupId: 'x' }),
-        message('2'),
-        message('3'),
-        message('4', { channel: on('orders.g.a') }),
-      ]);
+      await f.broker.send([message('m', { channel: on('memory') })], { form: 'send' });
+      await f.broker.send(
+        [
+          message('1', { dedupId: 'x' }),
+          message('2'),
+          message('3'),
+          message('4', { channel: on('orders.g.a') }),
+        ],
+        { form: 'send' },
+      );
       const [one, two] = await f.receive({ max: 2 });
       await f.broker.settle({ tokens: [one!], settlement: { kind: 'ack' }, durable: true });
       f.broker = await f.harness.crash();
@@ -212,7 +215,7 @@ export function stateContract(f: Fixture): void {
       expect(f.broker.registry.get('k', 'a')).toMatchObject({ version: 1, value: { n: 1 } });
       expect((await f.broker.readLog({ channel: log, fromSequence: 1, max: 9 })).map(text)).toEqual(['e1']);
       expect(f.broker.holds(two!)).toBe(true);
-      expect((await f.broker.send([message('again', { dedupId: 'x' })]))[0]).toMatchObject({
+      expect((await f.broker.send([message('again', { dedupId: 'x' })], { form: 'send' }))[0]).toMatchObject({
         duplicate: true,
       });
       expect((await f.receive()).map((d) => [text(d), d.receiveCount])).toEqual([
@@ -235,11 +238,14 @@ export function stateContract(f: Fixture): void {
 
     it('is the same from a checkpoint and from the records after it', async () => {
       await f.create(queue, { maxPriority: 2 });
-      await f.broker.send([
-        message('1'),
-        message('2', { policy: { delayMs: 1000, expirationMs: 5000 } }),
-        message('3', { priority: 2 }),
-      ]);
+      await f.broker.send(
+        [
+          message('1'),
+          message('2', { policy: { delayMs: 1000, expirationMs: 5000 } }),
+          message('3', { priority: 2 }),
+        ],
+        { form: 'send' },
+      );
       await f.receive({ max: 1, dispatchMode: { kind: 'lease', leaseMs: 500 } });
       await f.broker.checkpoint();
       await f.send('4');

@@ -30,7 +30,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
           tags,
           origin: { protocol: 'p', bytes: Buffer.from([0, 255]) },
         };
-        const [first] = await f.broker.send([message('1', whole), message('2')]);
+        const [first] = await f.broker.send([message('1', whole), message('2')], { form: 'send' });
         expect(first).toMatchObject({ ok: true, channel: queue, id: 'own', sequence: 1, duplicate: false });
         const [one, two] = await f.receive();
         expect(one?.message).toMatchObject({ id: 'own', hasOwnId: true, clientId: 'me', metadata: 'm' });
@@ -44,12 +44,12 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       it('refuses a message for a missing queue and stores the others, or none when asked', async () => {
         await f.create(queue);
         const batch = [message('1'), message('2', { channel: on('nowhere') })];
-        const some = await f.broker.send(batch);
+        const some = await f.broker.send(batch, { form: 'send' });
         expect(some.map((outcome) => outcome.ok)).toEqual([true, false]);
-        const none = await f.broker.send(batch, { allOrNothing: true });
+        const none = await f.broker.send(batch, { form: 'send', allOrNothing: true });
         expect(none.map((outcome) => outcome.ok)).toEqual([false, false]);
         expect(await f.ready()).toEqual(['1']);
-        await f.broker.send(batch, { createMissing: true });
+        await f.broker.send(batch, { form: 'send', createMissing: true });
         expect(f.broker.queues('')).toEqual(['nowhere', queue]);
       });
 
@@ -82,11 +82,11 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.send('1');
         const [token] = await f.receive({ dispatchMode: { kind: 'lease', leaseMs: 1000 } });
         f.harness.clock.advance(1100);
-        await f.broker.send([message('first', { channel: other })]);
+        await f.broker.send([message('first', { channel: other })], { form: 'send' });
         // By now the message is at the tail with its queue's second sequence number. It is acknowledged here.
         const again = await f.receive();
         await f.broker.settle({ tokens: again, settlement: { kind: 'ack' } });
-        await f.broker.send([message('second', { channel: other })]);
+        await f.broker.send([message('second', { channel: other })], { form: 'send' });
         const settled = await f.broker.settle({ tokens: [token!], settlement: { kind: 'ack' }, late: true });
         expect(settled.refused).toEqual([0]);
         expect(f.broker.queueStats(other)).toMatchObject({ ready: 2 });
@@ -182,12 +182,12 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
           deadLetter: { target, reasons: ['rejected', 'expired', 'overflow'] },
         });
         const origin = { protocol: 'p', bytes: Buffer.from('was') };
-        await f.broker.send([
-          message('1', { origin }),
-          message('2', { origin, policy: { expirationMs: 100 } }),
-        ]);
+        await f.broker.send(
+          [message('1', { origin }), message('2', { origin, policy: { expirationMs: 100 } })],
+          { form: 'send' },
+        );
         f.harness.clock.advance(200);
-        await f.broker.send([message('3', { origin })]);
+        await f.broker.send([message('3', { origin })], { form: 'send' });
         const [third] = await f.receive();
         await f.broker.settle({ tokens: [third!], settlement: { kind: 'reject' }, durable: true });
         const letters = (await f.receive({ channel: dead })).map((d) =>
@@ -199,7 +199,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       it('keeps a dead letter whose router is not registered yet', async () => {
         await f.create(dead);
         await f.create(queue, { deadLetter: { target: { route: 'late:x' }, reasons: ['expired'] } });
-        await f.broker.send([message('1', { policy: { expirationMs: 100 } })]);
+        await f.broker.send([message('1', { policy: { expirationMs: 100 } })], { form: 'send' });
         f.harness.clock.advance(200);
         expect(f.broker.stats().messages).toBe(1);
         f.broker.registerRouter('late', () => [{ channel: dead }]);
@@ -209,26 +209,29 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
 
       it('answers a second message with the same dedup id as the first, within the window', async () => {
         await f.create(queue, { dedupWindowMs: 1000 });
-        const [first] = await f.broker.send([message('1', { dedupId: 'x' })]);
-        const [second] = await f.broker.send([message('2', { dedupId: 'x' })]);
+        const [first] = await f.broker.send([message('1', { dedupId: 'x' })], { form: 'send' });
+        const [second] = await f.broker.send([message('2', { dedupId: 'x' })], { form: 'send' });
         expect(second).toMatchObject({
           ok: true,
           duplicate: true,
           sequence: (first as { sequence: number }).sequence,
         });
         f.harness.clock.advance(1000);
-        await f.broker.send([message('3', { dedupId: 'x' })]);
+        await f.broker.send([message('3', { dedupId: 'x' })], { form: 'send' });
         expect(await f.ready()).toEqual(['1', '3']);
       });
 
       it('delays, expires and orders by priority', async () => {
         await f.create(queue, { maxPriority: 9 });
-        await f.broker.send([
-          message('late', { policy: { delayMs: 500 } }),
-          message('short', { policy: { expirationMs: 100 } }),
-          message('low'),
-          message('high', { priority: 200 }),
-        ]);
+        await f.broker.send(
+          [
+            message('late', { policy: { delayMs: 500 } }),
+            message('short', { policy: { expirationMs: 100 } }),
+            message('low'),
+            message('high', { priority: 200 }),
+          ],
+          { form: 'send' },
+        );
         expect(await f.ready()).toEqual(['high', 'short', 'low']);
         f.harness.clock.advance(600);
         expect(await f.ready()).toEqual(['high', 'low', 'late']);
@@ -251,8 +254,14 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(dead);
         await f.create(queue, { deadLetter: { target: { channel: dead }, reasons: ['expired'] } });
         const texts = Array.from({ length: 9 }, (_, i) => String(i));
-        await f.broker.send(texts.map((body) => message(body, { policy: { delayMs: 500 } })));
-        await f.broker.send(texts.map((body) => message(body, { policy: { expirationMs: 500 } })));
+        await f.broker.send(
+          texts.map((body) => message(body, { policy: { delayMs: 500 } })),
+          { form: 'send' },
+        );
+        await f.broker.send(
+          texts.map((body) => message(body, { policy: { expirationMs: 500 } })),
+          { form: 'send' },
+        );
         f.harness.clock.advance(500);
         // Expiry may take several turns, and the dead letters may have to reach another partition.
         await expect.poll(() => f.broker.peek(dead, 20)).toHaveLength(texts.length);
@@ -262,7 +271,9 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
 
       it('purges what it is asked to, as one operation', async () => {
         await f.create(queue);
-        await f.broker.send([message('1'), message('2'), message('3', { policy: { delayMs: 1000 } })]);
+        await f.broker.send([message('1'), message('2'), message('3', { policy: { delayMs: 1000 } })], {
+          form: 'send',
+        });
         await f.receive({ max: 1 });
         const ready = { ready: true, delayed: false, inFlight: false };
         expect(await f.broker.purge(queue, ready)).toEqual({ ready: 1, delayed: 0, inFlight: 0 });
@@ -279,7 +290,9 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
         await f.create(queue, { subChannelMarks });
         const to = (group: string, body: string): OutgoingMessage =>
           message(body, { channel: on(`orders.g.${group}`) });
-        await f.broker.send([to('a', 'a1'), to('a', 'a2'), to('a', 'a3'), to('b', 'b1'), to('c', 'c1')]);
+        await f.broker.send([to('a', 'a1'), to('a', 'a2'), to('a', 'a3'), to('b', 'b1'), to('c', 'c1')], {
+          form: 'send',
+        });
         const first = await f.receive({ max: 4, perSubChannelMax: 2 });
         expect(first.map(text)).toEqual(['a1', 'a2', 'b1', 'c1']);
         expect(await f.receive()).toEqual([]);
@@ -294,7 +307,7 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       it('blocks a message group while one of its messages is requeued with a delay', async () => {
         await f.create(queue, { subChannelMarks });
         const channel = on('orders.g.a');
-        await f.broker.send([message('1', { channel }), message('2', { channel })]);
+        await f.broker.send([message('1', { channel }), message('2', { channel })], { form: 'send' });
         const [one] = await f.receive({ max: 1 });
         await f.broker.settle({
           tokens: [one!],
@@ -322,7 +335,9 @@ export function brokerContract(name: string, factory: () => Promise<BrokerHarnes
       await f.onceArrived(() => f.broker.drain());
       expect(await waiting).toEqual([]);
       expect(await reading).toEqual([]);
-      await expect(f.broker.send([message('1')])).rejects.toMatchObject({ kind: 'draining' });
+      await expect(f.broker.send([message('1')], { form: 'send' })).rejects.toMatchObject({
+        kind: 'draining',
+      });
     });
   });
 }

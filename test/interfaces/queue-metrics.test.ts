@@ -35,7 +35,7 @@ const scrape = async (running: RunningBroker): Promise<string> =>
 const send = (broker: Broker, ...names: string[]): Promise<unknown> =>
   broker.send(
     names.map((name) => ({ channel: channelName(name), body: Buffer.from('x') })),
-    { createMissing: true },
+    { form: 'send', createMissing: true },
   );
 
 async function createQueues(broker: Broker, count: number): Promise<void> {
@@ -94,7 +94,9 @@ describe('metrics for alerts', { timeout: 120_000 }, () => {
       { do: 'create-queue', channel: orders, settings: { deadLetter } },
     ]);
     expect(byQueue(await scrape(running), 'queue_dead_letters_total')).toEqual({ orders: 0, dead: 0 });
-    await broker.send([{ channel: orders, body: Buffer.from('x'), policy: { expirationMs: HOUR_MS } }]);
+    await broker.send([{ channel: orders, body: Buffer.from('x'), policy: { expirationMs: HOUR_MS } }], {
+      form: 'send',
+    });
     await testApi?.advance({ advanceMs: 2 * HOUR_MS });
     expect(byQueue(await scrape(running), 'queue_dead_letters_total')).toEqual({ orders: 1, dead: 0 });
   });

@@ -26,7 +26,7 @@ const receive = (broker: Broker, channel = source, waitMs = 600_000): Promise<re
 async function lastDelivery(broker: Broker): Promise<readonly Delivery[]> {
   await broker.change([{ do: 'create-queue', channel: source, settings: { deadLetter } }]);
   await broker.change([{ do: 'create-queue', channel: dead }]);
-  await broker.send([{ channel: source, body }]);
+  await broker.send([{ channel: source, body }], { form: 'send' });
   for (let i = 0; i < 2; i++) await broker.settle({ tokens: await receive(broker), settlement: release });
   return receive(broker);
 }
@@ -52,7 +52,10 @@ it.each(['crash', 'clean stop'])(
     await before.change([
       { do: 'create-queue', channel: fifo, settings: { dedupWindowMs: 1, subChannelMarks: ['.g.'] } },
     ]);
-    await before.send([1, 2, 3].map(() => ({ channel, body })));
+    await before.send(
+      [1, 2, 3].map(() => ({ channel, body })),
+      { form: 'send' },
+    );
     const held = await receive(before, fifo);
     await before.settle({ tokens: held.slice(0, 1), settlement: release, durable: true });
     if (end === 'clean stop') await before.close();
@@ -91,7 +94,7 @@ it.each(['crash', 'clean stop'])(
     const journal = new MemoryJournal();
     const clock = new ManualClock();
     const before = await open(journal);
-    const send = () => before.send([{ channel: channelName('source.g.a'), body }]);
+    const send = () => before.send([{ channel: channelName('source.g.a'), body }], { form: 'send' });
     await before.change([{ do: 'create-queue', channel: source, settings: { subChannelMarks: ['.g.'] } }]);
     await send();
     const settings = { orderedDelayMsMax: 5_000, orderedDelayRaisedAt: clock.now() };

@@ -225,7 +225,7 @@ export class NodeProcess extends BaseProcess {
           ...(ordering && { priority: priorityOf(size) }),
           ...(call.hasDedupIds && { dedupId: id }),
         })),
-        { allOrNothing: true, early: call.early },
+        { form: 'send', allOrNothing: true, early: call.early },
       );
       const refused = outcomes.find((outcome) => !outcome.ok);
       if (refused?.ok === false) throw refused.error;

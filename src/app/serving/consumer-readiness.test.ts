@@ -22,7 +22,7 @@ async function statuses(server: RunningBroker): Promise<{ ready: number; consume
 }
 
 const send = (server: RunningBroker, body = Buffer.from('hello')): Promise<unknown> =>
-  server.broker.send([{ channel, body }], { createMissing: true });
+  server.broker.send([{ channel, body }], { form: 'send', createMissing: true });
 
 const receive = (server: RunningBroker): Promise<readonly unknown[]> =>
   server.broker.receive({ channel, max: 100, waitMs: 0, dispatchMode: { kind: 'auto' } });
@@ -53,7 +53,7 @@ describe('GET /ready/consumers on a single node', () => {
   it('stays 200 during a memory alarm, which ends when consumers drain the backlog', async () => {
     const server = await start({ config: { store: { memoryMaxBytes: 20_000 } } });
     const batch = Array.from({ length: 1_000 }, () => ({ channel, body: Buffer.from('hello') }));
-    await server.broker.send(batch, { createMissing: true });
+    await server.broker.send(batch, { form: 'send', createMissing: true });
     expect(await statuses(server)).toEqual({ ready: 503, consumers: 200 });
     for (let left = batch.length; left > 0; left -= 100) expect(await receive(server)).toHaveLength(100);
     await expect.poll(() => statuses(server)).toEqual({ ready: 200, consumers: 200 });

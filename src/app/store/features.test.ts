@@ -19,7 +19,10 @@ async function oldStore(seed = 1): Promise<SimulatedStore> {
   const store = new SimulatedStore({ extentBytes: 1 << 16, seed });
   const broker = await store.start();
   await broker.change([{ do: 'create-queue', channel }]);
-  await broker.send(BODIES.map((body) => ({ channel, body: Buffer.from(body) })));
+  await broker.send(
+    BODIES.map((body) => ({ channel, body: Buffer.from(body) })),
+    { form: 'send' },
+  );
   const { bytes, stored } = store.disk.find(FORMAT_FILE)!;
   for (const copy of [bytes, stored]) copy.write(' 1', copy.indexOf('18'));
   return store;

@@ -83,7 +83,10 @@ describe('what the connectors say of a stopped store', () => {
       broker.change([...amqpQueue('full', table), ...amqpQueue('dead')]),
     );
     await cluster.serve(1, async (broker) => {
-      void broker.send(['a', 'b'].map((body) => ({ channel: full, body: Buffer.from(body) })));
+      void broker.send(
+        ['a', 'b'].map((body) => ({ channel: full, body: Buffer.from(body) })),
+        { form: 'send' },
+      );
       while (broker.outboxMessages < 2) await nextTurn();
     });
     const machine = await new StoppedJournals(1).import(await cluster.export(restoreRouting));

@@ -98,9 +98,10 @@ async function hold({ broker, id }: MemoryNode, name: string, on: LeaseCall['on'
     { do: 'create-queue', channel, settings: on === 'lock' ? GROUPED : {} },
     { do: 'create-queue', channel: target },
   ]);
-  await broker.send([
-    { channel: on === 'lock' ? channelName(`${name}/g`) : channel, body: Buffer.from('a') },
-  ]);
+  await broker.send(
+    [{ channel: on === 'lock' ? channelName(`${name}/g`) : channel, body: Buffer.from('a') }],
+    { form: 'send' },
+  );
   const lock =
     on === 'lock' ? await broker.groupLocks.acquire({ channel, lockMs: LEASE_MS, waitMs: 0 }) : undefined;
   const [token] = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: TIMED, lock });
@@ -231,7 +232,7 @@ describe('a settlement through another node than the one that has delivered its 
     const world = await start();
     const { broker } = world.gateway;
     await broker.change([{ do: 'create-queue', channel }]);
-    await broker.send([{ channel, body: Buffer.from('a') }]);
+    await broker.send([{ channel, body: Buffer.from('a') }], { form: 'send' });
     stall(world);
     const [token] = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: TIMED });
     await settleBeforeClaim(world, token!);

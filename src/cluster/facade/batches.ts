@@ -1,13 +1,8 @@
 import { BrokerError, isOutage } from '../../core/errors.ts';
 import type { AppendResult } from '../../core/log-types.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
-import type {
-  LeaseToken,
-  SendOptions,
-  SendOutcome,
-  SettleRequest,
-  SettleResult,
-} from '../../core/queue-types.ts';
+import type { LeaseToken, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.ts';
+import { isSharedBatch, type SendOptions } from '../../core/send-types.ts';
 import type { Dispatcher, Part, Scope } from './dispatcher.ts';
 import { notLeader } from '../../core/ports/leadership.ts';
 import { asUnknown, type Partition } from '../partitions/partition.ts';
@@ -30,9 +25,9 @@ export function send(
   messages: readonly OutgoingMessage[],
   { createMissing = false, ...options }: SendOptions,
 ): Promise<readonly SendOutcome[]> {
-  const { together, allOrNothing, acks, append, transfer } = options;
+  const { together, allOrNothing, acks, append, positions } = options;
   if (
-    transfer !== undefined ||
+    positions !== undefined ||
     together === true ||
     allOrNothing === true ||
     (acks?.length ?? 0) + (append?.length ?? 0) > 0
@@ -72,28 +67,27 @@ function sendAtomically(
   options: SendOptions,
 ): Promise<readonly SendOutcome[]> {
   const { acks = [], append = [] } = options;
-  const log = options.transfer?.positions[0] ?? append[0];
+  // A shared batch stays with its queues, which its sender leads.
+  const log =
+    options.positions?.[0] ?? (isSharedBatch(options) && messages.length > 0 ? undefined : append[0]);
   const [scope, first] =
     acks.length === 0 && log !== undefined ? [LOGS, log] : [QUEUES, acks[0] ?? messages[0]];
   if (first === undefined) return Promise.resolve([]);
   const source = dispatcher.partitionOf(scope.kind, first.channel);
   const others = acks.filter(({ channel }) => dispatcher.partitionOf('queue', channel) !== source);
   const apart = new Set(others);
-  const own = {
-    ...options,
-    together: true,
-    ...(apart.size > 0 && { acks: acks.filter((ack) => !apart.has(ack)) }),
-  };
+  const own = apart.size === 0 ? acks : acks.filter((ack) => !apart.has(ack));
   const { onlyAsLeader = false } = options;
   const how = onlyAsLeader ? { ...scope, ...BRIEFLY } : numbered(scope);
   const sent = dispatcher.one(how, first.channel, (partition, leader, call) =>
     leader !== undefined && onlyAsLeader
       ? Promise.reject(notLeader())
-      : partition.send(messages, {
-          ...own,
-          ...(own.acks && { acks: dispatcher.withoutLost(own.acks, 'ack') }),
-          call,
-        }),
+      : partition.send(
+          messages,
+          options.acks === undefined
+            ? { ...options, together: true, call }
+            : { ...options, together: true, call, acks: dispatcher.withoutLost(own, 'ack') },
+        ),
   );
   if (others.length === 0) return sent;
   return sent.then(async (outcomes) => {

@@ -11,6 +11,7 @@ import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import type { DeadLetterRouter } from '../../core/dead-letter-types.ts';
 import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.ts';
+import type { SendOptions } from '../../core/send-types.ts';
 import type * as queues from '../../core/queue-types.ts';
 import type { Change, RegistryView } from '../../core/registry/types.ts';
 import type { Catalog } from '../catalog/catalog.ts';
@@ -187,10 +188,7 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
 
   // Queues ---------------------------------------------------------------------------------------------------
 
-  send(
-    messages: readonly OutgoingMessage[],
-    options: queues.SendOptions = {},
-  ): Promise<readonly queues.SendOutcome[]> {
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly queues.SendOutcome[]> {
     if (this.#isDraining) return Promise.reject(this.#parts.stopError());
     const { acks, allOrNothing } = options;
     if (acks === undefined) return this.#access.pass(() => send(this.#dispatcher, messages, options));

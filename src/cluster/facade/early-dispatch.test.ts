@@ -11,7 +11,7 @@ import { BrokerError } from '../../core/errors.ts';
 import { EARLY_ENTRY_BYTES_MAX } from '../../core/queue/enqueue/early-entries.ts';
 import type { Delivery, DispatchMode, Settlement } from '../../core/queue-types.ts';
 
-const EARLY = { early: true };
+const EARLY = { form: 'send', early: true } as const;
 const LEASE: DispatchMode = { kind: 'lease', leaseMs: 0 };
 const REQUEUE: Settlement = { kind: 'nack', cause: 'failed', to: 'origin' };
 
@@ -39,7 +39,7 @@ async function withWaitingConsumer(dispatchMode = LEASE) {
   faults.holdCommits = true;
   /** Checks that the queue has no other message, by sending a last one. */
   const endsWith = async (...expected: string[]) => {
-    await broker.send([message('last')]);
+    await broker.send([message('last')], { form: 'send' });
     await receives(...expected, 'last');
     expect(world.warnings.join()).not.toContain('given up');
   };
@@ -122,7 +122,7 @@ describe('a message for a waiting consumer on another node', () => {
     await broker.settle({ tokens: got, settlement: ACK });
     await own.broker.checkpoint();
     world.crash();
-    await broker.send([message('last')]);
+    await broker.send([message('last')], { form: 'send' });
     expect(await world.ready()).toEqual(['last']);
   });
 

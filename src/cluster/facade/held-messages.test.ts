@@ -18,7 +18,7 @@ import {
 describe('a lease with a deadline', () => {
   it('holds although the crashed leader has not stored it', async () => {
     const { broker, get, faults, crash, ready } = await start();
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     faults.holdCommits = true;
     const [old, a] = await get(600_000);
     await broker.settle({ tokens: [old], settlement: ACK });
@@ -47,7 +47,7 @@ describe('a lease with a deadline', () => {
   it('ends without being counted if its message was lost with a link, and only then', async () => {
     const { broker, get, interrupted, gateway } = await start();
     await get(600_000);
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     const got = await interrupted(
       () => get(600_000),
       () => gateway.bus.cut(),
@@ -169,7 +169,11 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
     ['a requeue', (broker, tokens) => broker.settle({ tokens, settlement: NACK })],
     ['a rejection', (broker, tokens) => broker.settle({ tokens, settlement: { kind: 'reject' } })],
     ['a commit', (broker, [token]) => broker.commit({ settlements: [{ token: token!, outcome: 'ack' }] })],
-    ['a send with the ack', (broker, acks) => broker.send([message('a')], { acks, needsValidAcks: true })],
+    [
+      'a send with the ack',
+      (broker, acks) =>
+        broker.send([message('a')], { acks, form: 'move', allOrNothing: false, onlyAsLeader: false }),
+    ],
   ];
 
   describe.each(['its first link', 'a later link', 'a link that breaks'])('on %s', (link) => {
@@ -220,7 +224,7 @@ describe('a lease that a new leader grants with the token of a lost one', () => 
     const { broker } = successor;
     const local = 'local' as typeof channel;
     await broker.change([{ do: 'create-queue', channel: local }]);
-    await broker.send([message('a', local)]);
+    await broker.send([message('a', local)], { form: 'send' });
     const lost = { channel: local, sequence: 1, attempt: 1 };
     // The controller of this cluster cannot crash, so another partition's leader reports the loss.
     vi.spyOn(own, 'reclaim').mockResolvedValueOnce({ isLate: true, ended: [lost] });
@@ -393,7 +397,7 @@ it('requeues a stored delivery whose restored lock ends while the new leader wai
   const locked = 'locked' as typeof channel;
   const group = 'locked.g.a' as typeof channel;
   await broker.change([{ do: 'create-queue', channel: locked, settings: { subChannelMarks: ['.g.'] } }]);
-  await broker.send([{ ...message('a'), channel: group }]);
+  await broker.send([{ ...message('a'), channel: group }], { form: 'send' });
   const lock = (await broker.groupLocks.acquire({ channel: locked, group, lockMs: 600_000, waitMs: 0 }))!;
   const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
   const [delivery] = await broker.receive({ channel: locked, lock, max: 1, waitMs: 0, dispatchMode });

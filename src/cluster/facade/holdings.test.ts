@@ -35,7 +35,10 @@ async function start(settings: Partial<QueueSettings> = RUNS_ONCE) {
     { do: 'create-queue', channel: FAILED },
   ]);
   const fill = (...texts: string[]) =>
-    broker.send(texts.map((text) => ({ channel, body: Buffer.from(text) })));
+    broker.send(
+      texts.map((text) => ({ channel, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
   const counts = async () => {
     await broker.refresh([channel, FAILED]);
     const { ready, inFlight } = broker.queueStats(channel)!;
@@ -93,7 +96,12 @@ describe.each([
     expect(await node.broker.settle({ tokens: [...fetched, got[0]!], settlement: ACK })).toEqual({
       refused: [],
     });
-    await node.broker.send([{ channel, body: Buffer.from('e') }], { acks: [got[1]!], needsValidAcks: true });
+    await node.broker.send([{ channel, body: Buffer.from('e') }], {
+      acks: [got[1]!],
+      form: 'move',
+      allOrNothing: false,
+      onlyAsLeader: false,
+    });
     consumer.grant(3);
     await has('a', 'b', 'c', 'd', 'e');
     expect(got.filter(({ redelivered }) => redelivered)).toEqual([]);
@@ -229,7 +237,10 @@ describe('after a crash of the leader', () => {
     const alias = 'alias' as ChannelName;
     const group = `${channel}.g.a` as ChannelName;
     await gateway.broker.change([{ do: 'set-alias', alias, channel }]);
-    await gateway.broker.send(['a1', 'a2'].map((text) => ({ channel: group, body: Buffer.from(text) })));
+    await gateway.broker.send(
+      ['a1', 'a2'].map((text) => ({ channel: group, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
     stallJournal();
     const { got, has } = consume(gateway, { channel: alias, credit: 1 });
     await has('a1');
@@ -304,9 +315,9 @@ describe('the leader requeues, without counting the delivery,', () => {
     await has('a');
     consumer.grant(2);
     await gateway.broker.refresh([channel]);
-    const cut = leader.node.own.get(1)!.broker.send([{ channel, body: Buffer.from('b') }]);
+    const cut = leader.node.own.get(1)!.broker.send([{ channel, body: Buffer.from('b') }], { form: 'send' });
     await cut.then(() => leader.bus.cut());
-    await leader.broker.send([{ channel, body: Buffer.from('c') }]);
+    await leader.broker.send([{ channel, body: Buffer.from('c') }], { form: 'send' });
     await has('a', 'b', 'c');
   });
 
@@ -326,9 +337,9 @@ describe('the leader requeues, without counting the delivery,', () => {
       assign(...given);
       leader.bus.cut();
     });
-    await partition.broker.send([{ channel, body: Buffer.from('b') }]);
+    await partition.broker.send([{ channel, body: Buffer.from('b') }], { form: 'send' });
     await vi.waitUntil(() => resumed.mock.calls.length > 0, PATIENTLY);
-    await leader.broker.send([{ channel, body: Buffer.from('c') }]);
+    await leader.broker.send([{ channel, body: Buffer.from('c') }], { form: 'send' });
     await gateway.broker.refresh([channel]);
     doubt.resolve(undefined);
     await has('a', 'b', 'c');
@@ -348,7 +359,12 @@ it('a send with acknowledgements that reaches a draining leader waits for the ne
   await fill('a');
   const acks = await get(gateway);
   leader.node.drain();
-  const sent = gateway.broker.send([{ channel, body: Buffer.from('b') }], { acks, needsValidAcks: true });
+  const sent = gateway.broker.send([{ channel, body: Buffer.from('b') }], {
+    acks,
+    form: 'move',
+    allOrNothing: false,
+    onlyAsLeader: false,
+  });
   await cluster.arrived();
   await events['a hand-over']();
   expect(await sent).toMatchObject([{ ok: true }]);

@@ -63,7 +63,7 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   it('sends, which keep their order', async () => {
     const world = await start();
     const sent = await during(world, () =>
-      Promise.all(['a', 'b'].map((text) => world.broker.send([message(text)]))),
+      Promise.all(['a', 'b'].map((text) => world.broker.send([message(text)], { form: 'send' }))),
     );
     const [, ...stored] = await world.get();
     expect(texts(stored)).toEqual(['a', 'b']);
@@ -101,7 +101,8 @@ describe.each<[string, <T>(world: World, calls: () => Promise<T>) => Promise<T>]
   it.each<[string, (world: World, tokens: readonly Delivery[]) => Promise<unknown>, object, string[]]>([
     [
       'a move',
-      ({ broker }, acks) => broker.send([message('a')], { acks, needsValidAcks: true }),
+      ({ broker }, acks) =>
+        broker.send([message('a')], { acks, form: 'move', allOrNothing: false, onlyAsLeader: false }),
       [{ ok: true }],
       ['a'],
     ],
@@ -154,11 +155,11 @@ it('does not let a call overtake one whose write has failed, before its node kno
   let later: Promise<unknown> | undefined;
   const sendLater = async () => {
     await vi.waitUntil(() => faults.failNextGroup === undefined, PATIENTLY);
-    later = broker.send([message('b')]);
+    later = broker.send([message('b')], { form: 'send' });
     await cluster.arrived();
   };
   await interrupted(
-    () => broker.send([message('a')]),
+    () => broker.send([message('a')], { form: 'send' }),
     () => gateway.bus.cut(),
     sendLater,
   );
@@ -171,7 +172,11 @@ describe('a repeated call that is refused again is not overtaken', () => {
   const REFUSAL = new BrokerError('unavailable', 'No room', NOT_ADMITTED);
 
   it.each<[string, (world: World, text: string) => Promise<unknown>, object]>([
-    ['a send', (w, text) => w.broker.send([message(text)]), [[{ sequence: 4 }], [{ sequence: 5 }]]],
+    [
+      'a send',
+      (w, text) => w.broker.send([message(text)], { form: 'send' }),
+      [[{ sequence: 4 }], [{ sequence: 5 }]],
+    ],
     ['an append', (w, text) => w.broker.append([message(text, LOG)]), [[{ sequence: 1 }], [{ sequence: 2 }]]],
     [
       'a commit',
@@ -211,14 +216,14 @@ describe('a repeated call that is refused again is not overtaken', () => {
     const { broker, cluster, faults, own, interrupted, gateway, ready } = await start();
     await cluster.arrived();
     faults.failNextGroup = NO_ANSWER;
-    const first = broker.send([message('a')]);
+    const first = broker.send([message('a')], { form: 'send' });
     await vi.waitUntil(() => faults.failNextGroup === undefined, PATIENTLY);
     const send = vi.spyOn(own.broker, 'send').mockRejectedValueOnce(REFUSAL);
     await cluster.arrived();
     let later: Promise<unknown> | undefined;
     const sendLater = async () => {
       await vi.waitUntil(() => send.mock.calls.length > 0, PATIENTLY);
-      later = broker.send([message('b')]);
+      later = broker.send([message('b')], { form: 'send' });
       await cluster.arrived();
     };
     await interrupted(
@@ -240,7 +245,7 @@ it('does not confirm a repeated send that a full queue of another partition has 
   await broker.change([
     { do: 'create-queue', channel: FULL, at: ON_CONTROLLER, settings: { maxLength: 1, overflow: 'reject' } },
   ]);
-  const send = () => broker.send([message('a'), message('a', FULL)], { together: true });
+  const send = () => broker.send([message('a'), message('a', FULL)], { form: 'send', together: true });
   expect(await send()).toMatchObject([{ ok: true }, { ok: true }]);
   expect(await interrupted(send, crash)).toMatchObject([{ ok: true }, { ok: false }]);
 });
@@ -248,7 +253,9 @@ it('does not confirm a repeated send that a full queue of another partition has 
 it('tells a call that may have had its effect from one that had none, when no leader comes', async () => {
   const { broker, interrupted, leader, cluster, clock } = await start();
   const codeOf = () =>
-    broker.send([message('a')]).catch((error: unknown) => [(error as BrokerError).errorCode]);
+    broker
+      .send([message('a')], { form: 'send' })
+      .catch((error: unknown) => [(error as BrokerError).errorCode]);
   const first = interrupted(codeOf, () => leader.crash());
   await vi.waitUntil(() => !cluster.nodes.includes(leader), PATIENTLY);
   await cluster.arrived();
@@ -285,7 +292,9 @@ it('creates the queue of a send again if the answer to its creation is lost', as
     unwatch();
     gateway.bus.cut();
   });
-  expect(await broker.send([message('a', created)], { createMissing: true })).toMatchObject([{ ok: true }]);
+  expect(await broker.send([message('a', created)], { form: 'send', createMissing: true })).toMatchObject([
+    { ok: true },
+  ]);
   expect(texts(await broker.peek(created, 9))).toEqual(['a']);
 });
 

@@ -11,6 +11,7 @@ import type { OutgoingMessage } from '../../core/message.ts';
 import type { Journal } from '../../core/ports/journal.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import { notLeader } from '../../core/ports/leadership.ts';
+import type { SendOptions } from '../../core/send-types.ts';
 import type * as queues from '../../core/queue-types.ts';
 import type { CatalogAccess } from '../catalog/catalog-access.ts';
 import type { HeldNames } from '../catalog/held-names.ts';
@@ -256,18 +257,15 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     });
   }
 
-  send(
-    messages: readonly OutgoingMessage[],
-    options?: queues.SendOptions,
-  ): Promise<readonly queues.SendOutcome[]> {
-    const events = options?.append;
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly queues.SendOutcome[]> {
+    const events = options.append;
     const all = events !== undefined && events.length > 0;
-    const need: Need = { kind: 'queue', of: messages, anywhere: options?.together === true, all, events };
+    const need: Need = { kind: 'queue', of: messages, anywhere: options.together === true, all, events };
     // Dispatch early only for a numbered call. Without a number, the next leader could not recognize the repeat of a send
     // whose message has been delivered.
     const checked =
-      options?.early === true && options.call === undefined ? { ...options, early: false } : options;
-    return this.#store(options?.call, RESULTS.send, need, () => this.broker.send(messages, checked));
+      options.early === true && options.call === undefined ? { ...options, early: false } : options;
+    return this.#store(options.call, RESULTS.send, need, () => this.broker.send(messages, checked));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {

@@ -10,7 +10,10 @@ it('browses and takes messages of another node', async () => {
   const names = ['q0', 'q1', 'q2', 'q3', 'q4'].map(named);
   const channel = named('from');
   for (const one of [channel, ...names]) await broker.change([{ do: 'create-queue', channel: one }]);
-  await broker.send(names.map((name) => message('from', name)));
+  await broker.send(
+    names.map((name) => message('from', name)),
+    { form: 'send' },
+  );
   const all = { select: { state: 'ready', after: 0 }, max: 10, maxBytes: Infinity } as const;
   const { messages } = await broker.browse({ channel, ...all });
   expect(messages).toMatchObject(names.map((_, i) => ({ sequence: i + 1, state: 'ready', attempt: 0 })));
@@ -42,7 +45,10 @@ it('inspects a queue on another node, with the connections and prefetch of its r
   const { broker } = await cluster.join('gateway');
   const channel = named('q');
   await broker.change([{ do: 'create-queue', channel }]);
-  await broker.send(['a', 'b', 'c'].map((id) => message('q', id, { id })));
+  await broker.send(
+    ['a', 'b', 'c'].map((id) => message('q', id, { id })),
+    { form: 'send' },
+  );
   const connection = { id: 'test-1@gateway', address: '192.0.2.7:4000' };
   const who = {
     channel,

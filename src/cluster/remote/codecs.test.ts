@@ -4,10 +4,10 @@ import { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { MessageView } from '../../core/message-codec.ts';
 import { sharesContent, type OutgoingMessage } from '../../core/message.ts';
-import type { Delivery, SendOptions, SettleRequest } from '../../core/queue-types.ts';
+import type { Delivery, SettleRequest } from '../../core/queue-types.ts';
 import { readDeliveries, writeDeliveries } from './answer-codec.ts';
 import { readMessages, writeMessages } from './outgoing-codec.ts';
-import { readSendOptions, readSettle, writeSendOptions, writeSettle } from './request-codec.ts';
+import { readSettle, writeSettle } from './request-codec.ts';
 import { NamesIn, NamesOut, readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
 import { LEASE_END_CAUSES } from '../../core/lease-ends.ts';
 
@@ -122,31 +122,6 @@ describe("the link's codecs decode what they encoded", () => {
       ...Array.from({ length: 50 }, () => ({ ...first, copyOf: first })),
     ]);
     expect(w.length).toBeLessThan(1500);
-  });
-
-  it('send options, with `early` only for a numbered call', async () => {
-    const yes = fc.constant(true);
-    const all = {
-      createMissing: yes,
-      allOrNothing: yes,
-      together: yes,
-      acks: tokens,
-      append: fc.array(message),
-    };
-    await fc.assert(
-      fc.property(fc.record(all, some), (options: SendOptions) => {
-        const read = trip(
-          (w, names) => writeSendOptions(w, names, { ...options, early: true }),
-          readSendOptions,
-        );
-        expect(read).toEqual(options);
-        const numbered = { ...options, early: true, call: { session: 's', number: 1, floor: 1 } };
-        expect(trip((w, names) => writeSendOptions(w, names, numbered), readSendOptions)).toEqual({
-          ...options,
-          early: true,
-        });
-      }),
-    );
   });
 
   it('settlements', async () => {

@@ -26,7 +26,7 @@ async function lockedThroughGateway() {
     { do: 'create-queue', channel, settings: { subChannelMarks: ['.g.'] } },
     { do: 'create-queue', channel: OTHER, at: 'home' },
   ]);
-  await gateway.broker.send([{ channel: 'q.g.a' as ChannelName, body: Buffer.from('x') }]);
+  await gateway.broker.send([{ channel: 'q.g.a' as ChannelName, body: Buffer.from('x') }], { form: 'send' });
   const lock = (await gateway.broker.groupLocks.acquire(NEXT))!;
   const [token] = await receive(gateway.broker, lock);
   return { cluster, controller, leader, gateway, lock, token: token! };
@@ -90,7 +90,10 @@ describe('a receive whose link breaks while it waits at the leader', () => {
   it('gets the first message, and not the one after that of its lost attempt', async () => {
     const world = await lockedThroughGateway();
     const { gateway, lock } = world;
-    await gateway.broker.send(['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })));
+    await gateway.broker.send(
+      ['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
     const request = { channel, lock, max: 1, waitMs: 0, dispatchMode: ENDLESS };
     expect(await repeated(world, () => gateway.broker.receive(request))).toMatchObject([{ sequence: 2 }]);
   });
@@ -128,7 +131,10 @@ describe('a receive whose leader crashes after it has stored the delivery', () =
   it('gets the message of its lost attempt, and the client keeps its earlier one', async () => {
     const world = await lockedThroughGateway();
     const { gateway, lock, token } = world;
-    await gateway.broker.send(['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })));
+    await gateway.broker.send(
+      ['y', 'z'].map((text) => ({ channel: lock.group, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
     await gateway.broker.settle({ tokens: [token], settlement: { kind: 'extend', leaseMs: 1000 } });
     const request = { channel, lock, max: 1, waitMs: 0, dispatchMode: ENDLESS };
     expect(await repeated(world, () => gateway.broker.receive(request))).toMatchObject([
@@ -150,7 +156,7 @@ describe('a receive whose leader crashes after it has stored the delivery', () =
   it('leaves a message that came through another node with its client', async () => {
     const world = await lockedThroughGateway();
     const { controller, gateway, lock } = world;
-    await gateway.broker.send([{ channel: lock.group, body: Buffer.from('y') }]);
+    await gateway.broker.send([{ channel: lock.group, body: Buffer.from('y') }], { form: 'send' });
     const [token] = await receive(controller.broker, lock);
     await controller.node.broker.holdings.confirm(1);
     expect(await repeated(world, () => receive(gateway.broker, lock))).toEqual([]);

@@ -25,7 +25,10 @@ async function start(limits: Partial<LinkLimits> = {}) {
     { do: 'create-log', channel: log },
   ]);
   const fill = (texts: readonly string[]) =>
-    broker.send(texts.map((text) => ({ channel, body: Buffer.from(text) })));
+    broker.send(
+      texts.map((text) => ({ channel, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
   return { ...pair, fill, stats: () => broker.queueStats(channel) };
 }
 
@@ -185,7 +188,7 @@ describe('a partition whose leadership ends', () => {
     const order: unknown[] = [];
     const send = (n: number): Promise<unknown> =>
       remote
-        .send([{ channel, body: Buffer.from('x') }])
+        .send([{ channel, body: Buffer.from('x') }], { form: 'send' })
         .catch((e: unknown) => order.push(e instanceof NotHere && n));
     const release = caller.hold();
     const crossing = [send(1), send(2)];
@@ -228,7 +231,7 @@ describe('a partition whose leadership ends', () => {
   it('rejects with NotHere the calls that a closing leader has not read', async () => {
     const { remote, leader, caller } = await start();
     caller.hold();
-    const unread = failureOf(remote.send([{ channel, body: Buffer.from('x') }]));
+    const unread = failureOf(remote.send([{ channel, body: Buffer.from('x') }], { form: 'send' }));
     await leader.links.close();
     expect(await unread).toBeInstanceOf(NotHere);
   });
@@ -265,7 +268,12 @@ describe('a link that breaks', () => {
       const { remote, local, caller, fill, attach, world, stopServing } = await start();
       await fill(['acked', 'along', 'timed', 'got', 'shortened', 'prolonged', 'consumed', 'elsewhere']);
       await remote.settle({ tokens: await take(remote, 1, endless), settlement: { kind: 'ack' } });
-      await remote.send([], { acks: await take(remote, 1, endless) });
+      await remote.send([], {
+        form: 'move',
+        allOrNothing: false,
+        onlyAsLeader: false,
+        acks: await take(remote, 1, endless),
+      });
       await take(remote, 1, timed);
       await take(remote, 1, endless);
       await remote.settle({
@@ -306,7 +314,7 @@ describe('a link that breaks', () => {
     const acks = await take(remote, 1, endless);
     const disk = Promise.withResolvers<undefined>();
     local.send = (messages, options) => disk.promise.then(() => local.broker.send(messages, options));
-    const sent = failureOf(remote.send([], { acks }));
+    const sent = failureOf(remote.send([], { form: 'move', allOrNothing: false, onlyAsLeader: false, acks }));
     await quiet();
     caller.cut();
     await sent;

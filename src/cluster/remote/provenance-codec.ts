@@ -1,7 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { OutgoingMessage, Provenance } from '../../core/message.ts';
 import { readValue, writeValue } from './values.ts';
-import type { Transfer } from '../../core/queue-types.ts';
 
 /*
  * Only message events need the provenance, so it comes last in a call's frame, and may be absent. It is a
@@ -10,20 +9,18 @@ import type { Transfer } from '../../core/queue-types.ts';
  */
 const SAME = true;
 
-/** Writes the list, if it is needed, and then the transfer, if there is one. */
+/** Writes the list if it is needed, or if another value follows it in the frame. */
 export function writeProvenance(
   w: ByteWriter,
   messages: readonly OutgoingMessage[],
-  transfer?: Transfer,
+  isFollowed = false,
 ): void {
   const hasDueTime = messages.some(({ policy }) => policy?.dueAt !== undefined);
-  if (transfer === undefined && !hasDueTime && messages.every(({ provenance }) => provenance === undefined))
-    return;
+  if (!isFollowed && !hasDueTime && messages.every(({ provenance }) => provenance === undefined)) return;
   const entries = messages.map(({ provenance }, i) =>
     i > 0 && provenance === messages[i - 1]?.provenance ? SAME : provenance,
   );
   writeValue(w, hasDueTime ? [...entries, messages.map(({ policy }) => policy?.dueAt)] : entries);
-  if (transfer !== undefined) writeValue(w, transfer);
 }
 
 /** Reads what `writeProvenance` wrote, if anything, and adds it to the messages that were just decoded. */
@@ -40,6 +37,3 @@ export function readProvenance(r: ByteReader, messages: readonly OutgoingMessage
 }
 
 /** Reads the transfer, if the frame has one. Call it after `readProvenance`. */
-export function readTransfer(r: ByteReader): Transfer | undefined {
-  return r.done ? undefined : (readValue(r) as Transfer);
-}

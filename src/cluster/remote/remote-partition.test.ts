@@ -65,7 +65,9 @@ type Script = (p: Partition, note: (result: Promise<unknown>) => Promise<void>) 
 
 const SCRIPTS: Record<string, Script> = {
   async 'durable acknowledgement in a group'(p, note) {
-    await p.send([message('a', 'q.g.1' as ChannelName), message('b', 'q.g.1' as ChannelName)]);
+    await p.send([message('a', 'q.g.1' as ChannelName), message('b', 'q.g.1' as ChannelName)], {
+      form: 'send',
+    });
     const tokens = await take(p, 2);
     await p.settle({ tokens: tokens.slice(1), settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
     const acked = p.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
@@ -75,20 +77,30 @@ const SCRIPTS: Record<string, Script> = {
   },
   async send(p, note) {
     const delayed = { ...message('later'), policy: { delayMs: 5000 } };
-    await note(p.send([message('a'), FULL, message('lost', missing), delayed]));
-    await note(p.send([FULL]));
-    await note(p.send([message('b'), message('c', missing)], { allOrNothing: true }));
-    await note(p.send([message('d', missing)], { createMissing: true }));
-    await note(p.send([]));
+    await note(p.send([message('a'), FULL, message('lost', missing), delayed], { form: 'send' }));
+    await note(p.send([FULL], { form: 'send' }));
+    await note(p.send([message('b'), message('c', missing)], { form: 'send', allOrNothing: true }));
+    await note(p.send([message('d', missing)], { form: 'send', createMissing: true }));
+    await note(p.send([], { form: 'send' }));
     const original = message('shared');
-    await note(p.send([original, { ...original, channel: other, copyOf: original }]));
-    await note(p.send([message('e', other)], { acks: await take(p, 1), append: [message('f', log)] }));
-    await note(p.send([message('g')], { append: [message('h', missing)] }));
+    await note(p.send([original, { ...original, channel: other, copyOf: original }], { form: 'send' }));
+    await note(
+      p.send([message('e', other)], {
+        form: 'move',
+        allOrNothing: false,
+        onlyAsLeader: false,
+        acks: await take(p, 1),
+        append: [message('f', log)],
+      }),
+    );
+    await note(p.send([message('g')], { form: 'send', append: [message('h', missing)] }));
     await note(take(p, 10, lease, other));
   },
   async receive(p, note) {
     const group = 'q.g.1' as ChannelName;
-    await p.send([message('a'), FULL, message('b'), message('c'), message('1', group), message('2', group)]);
+    await p.send([message('a'), FULL, message('b'), message('c'), message('1', group), message('2', group)], {
+      form: 'send',
+    });
     await note(take(p, 1));
     await note(take(p, 1, { kind: 'auto' }));
     await note(p.receive({ channel, max: 9, waitMs: 0, dispatchMode: lease, inFlightMax: 1 }));
@@ -103,11 +115,14 @@ const SCRIPTS: Record<string, Script> = {
       waitMs: 1000,
       dispatchMode: { kind: 'lease', leaseMs: 0 },
     });
-    await p.send([message('awaited', other)]);
+    await p.send([message('awaited', other)], { form: 'send' });
     await note(waiting);
   },
   async settle(p, note) {
-    await p.send(['a', 'b', 'c', 'd', 'e', 'f'].map((text) => message(text)));
+    await p.send(
+      ['a', 'b', 'c', 'd', 'e', 'f'].map((text) => message(text)),
+      { form: 'send' },
+    );
     const all = await take(p, 6);
     const one = (i: number): Delivery[] => all.slice(i, i + 1);
     await note(p.settle({ tokens: one(0), settlement: { kind: 'ack' }, durable: true }));
@@ -123,7 +138,7 @@ const SCRIPTS: Record<string, Script> = {
     await note(take(p, 9, lease, other));
   },
   async 'peek and purge'(p, note) {
-    await p.send([message('a'), FULL, message('b')]);
+    await p.send([message('a'), FULL, message('b')], { form: 'send' });
     const peeked = p.peek(channel, 2);
     // The core's peeked messages also have the fields of a delivery, but callers must not rely on them.
     const extra = { attempt: 0, redelivered: 0, firstReceivedAt: 0, leaseEndsAt: 0 };
@@ -203,7 +218,7 @@ describe('a partition of another node', () => {
     await quiet();
     caller.chunks.length = 0;
     const texts = Array.from({ length: 1000 }, (_, i) => String(i));
-    await Promise.all(texts.map((text) => remote.send([message(text)])));
+    await Promise.all(texts.map((text) => remote.send([message(text)], { form: 'send' })));
     expect(caller.chunks).toHaveLength(1);
     expect((await take(remote, 1000)).map((one) => String(one.message.body))).toEqual(texts);
   });
@@ -212,7 +227,7 @@ describe('a partition of another node', () => {
     const { local, remote } = await attachedPair();
     await prepare(local);
     const body = Buffer.alloc(20 << 20, 'seventeen letters');
-    await remote.send([{ channel, body }]);
+    await remote.send([{ channel, body }], { form: 'send' });
     const [delivery] = await take(remote, 1);
     expect(body.equals(delivery?.message.body ?? Buffer.alloc(0))).toBe(true);
   });
@@ -220,26 +235,31 @@ describe('a partition of another node', () => {
   it('keeps working after an oversized call or answer, whose new names never arrived', async () => {
     const { local, remote } = await attachedPair({ frameBytesMax: 1000 });
     await prepare(local);
-    await expect(remote.send([message('x'.repeat(1000))])).rejects.toMatchObject({ kind: 'limit' });
-    await local.send([message('x'.repeat(1000))]);
+    await expect(remote.send([message('x'.repeat(1000))], { form: 'send' })).rejects.toMatchObject({
+      kind: 'limit',
+    });
+    await local.send([message('x'.repeat(1000))], { form: 'send' });
     await expect(remote.peek(channel, 1)).rejects.toMatchObject({ kind: 'limit' });
-    expect(await remote.send([message('small')])).toMatchObject([{ ok: true, channel }]);
+    expect(await remote.send([message('small')], { form: 'send' })).toMatchObject([{ ok: true, channel }]);
   });
 
   it('refuses sends while its link is full, but still settles', async () => {
     const { local, remote, caller } = await attachedPair({ waitingBytesMax: 1000 });
     await prepare(local);
-    await remote.send([message('a')]);
+    await remote.send([message('a')], { form: 'send' });
     const tokens = await take(remote, 1);
     const release = caller.hold();
-    const sent = remote.send([message('x'.repeat(1000))]);
+    const sent = remote.send([message('x'.repeat(1000))], { form: 'send' });
     const settled = remote.settle({ tokens, settlement: { kind: 'ack' } });
-    for (const refused of [remote.send([message('b')]), remote.append([message('c', log)])]) {
+    for (const refused of [
+      remote.send([message('b')], { form: 'send' }),
+      remote.append([message('c', log)]),
+    ]) {
       await expect(refused).rejects.toMatchObject({ kind: 'unavailable' });
       await expect(refused).rejects.not.toBeInstanceOf(NotHere);
     }
     release();
     expect(await Promise.all([sent, settled])).toMatchObject([[{ ok: true }], { refused: [] }]);
-    expect(await remote.send([message('d')])).toMatchObject([{ sequence: 3 }]);
+    expect(await remote.send([message('d')], { form: 'send' })).toMatchObject([{ sequence: 3 }]);
   });
 });

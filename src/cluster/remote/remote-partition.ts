@@ -9,7 +9,6 @@ import type {
   Consumer,
   Delivery,
   ReceiveRequest,
-  SendOptions,
   SendOutcome,
   SendResult,
   SettleRequest,
@@ -30,14 +29,23 @@ import { writeMessages } from './outgoing-codec.ts';
 import { Ask, type WriteBody } from './protocol.ts';
 import { writeProvenance } from './provenance-codec.ts';
 import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.ts';
-import { writeSendOptions, writeSettle, plainLock } from './request-codec.ts';
+import { writeSend } from './send-codec.ts';
+import { isSharedBatch, type SendOptions } from '../../core/send-types.ts';
+import { writeSettle, plainLock } from './request-codec.ts';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.ts';
 import { CALLS, type LockCall } from './calls.ts';
 import { ask, untilAborted, type RemoteCall } from './remote-call.ts';
 import { routedBatches } from '../partitions/routed-batches.ts';
 import type { CallNumber } from '../../core/call-types.ts';
-import { ACQUIRE_REQUEST, GROUP_LIST_REQUEST } from './fields/queue-requests.ts';
-import { sentFields } from './fields/table.ts';
+import {
+  ACQUIRE_REQUEST,
+  CONSUME_REQUEST,
+  GROUP_LIST_REQUEST,
+  RECEIVE_REQUEST,
+  SETTLE_REQUEST,
+} from './fields/queue-requests.ts';
+import { SUBSCRIBE_REQUEST } from './fields/log-requests.ts';
+import { leaderOnlyCheck, onlyAtLeader, sentFields } from './fields/table.ts';
 
 /**
  * Returns a proxy for a partition that `member` leads. It works until that leadership or the link ends. Rejects with
@@ -54,11 +62,10 @@ export async function attachPartition(parts: AttachParts): Promise<Partition> {
   return new RemotePartition(attachment);
 }
 
-const NO_OPTIONS: SendOptions = {};
-
-function selectorRefusal(): BrokerError {
-  return new BrokerError('precondition', 'A selector cannot be applied to a queue that another node leads');
-}
+const refusalOfReceive = leaderOnlyCheck(RECEIVE_REQUEST);
+const refusalOfConsume = leaderOnlyCheck(CONSUME_REQUEST);
+const refusalOfSettle = leaderOnlyCheck(SETTLE_REQUEST);
+const refusalOfSubscribe = leaderOnlyCheck(SUBSCRIBE_REQUEST);
 
 class RemotePartition extends ChannelCalls implements Partition {
   readonly ended: Promise<void>;
@@ -74,30 +81,27 @@ class RemotePartition extends ChannelCalls implements Partition {
     this.groupLocks = remoteLocks(attachment);
   }
 
-  send(messages: readonly OutgoingMessage[], options = NO_OPTIONS): Promise<readonly SendOutcome[]> {
-    const write: WriteBody = (w, names) => {
-      writeMessages(w, names, messages);
-      writeSendOptions(w, names, options);
-      writeProvenance(
-        w,
-        options.append === undefined ? messages : [...messages, ...options.append],
-        options.transfer,
-      );
-    };
+  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+    if (isSharedBatch(options)) return Promise.reject(onlyAtLeader(options.form, 'unavailable'));
+    const write: WriteBody = (w, names) => writeSend(w, names, messages, options);
     return this.#store(Ask.send, write, readOutcomes, options.call);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
-    if (request.selector !== undefined) return Promise.reject(selectorRefusal());
+    const refusal = refusalOfReceive(request);
+    if (refusal !== undefined) return Promise.reject(refusal);
     return receive(this.#attachment, request);
   }
 
   consume(request: PlacedConsumeRequest): Consumer {
-    if (request.selector !== undefined) throw selectorRefusal();
+    const refusal = refusalOfConsume(request);
+    if (refusal !== undefined) throw refusal;
     return new RemoteConsumer(this.#attachment, request);
   }
 
   settle(request: SettleRequest): Promise<SettleResult> {
+    const refusal = refusalOfSettle(request);
+    if (refusal !== undefined) return Promise.reject(refusal);
     return this.#attachment.call(
       Ask.settle,
       (w, names) => writeSettle(w, names, request),
@@ -149,6 +153,8 @@ class RemotePartition extends ChannelCalls implements Partition {
   }
 
   subscribe(request: SubscribeRequest): LogSubscription {
+    const refusal = refusalOfSubscribe(request);
+    if (refusal !== undefined) throw refusal;
     return new RemoteSubscription(this.#attachment, request);
   }
 

@@ -5,13 +5,11 @@ import type {
   DispatchMode,
   LeaseToken,
   ReceiveRequest,
-  SendOptions,
   Settlement,
   SettleReport,
   SettleRequest,
 } from '../../core/queue-types.ts';
 import { PARTITION_LIMITS } from './limits.ts';
-import { readMessages, writeMessages } from './outgoing-codec.ts';
 import type { NamesIn, NamesOut } from './values.ts';
 import { readNumber, readOptionalNumber, readValue, writeNumber, writeValue } from './values.ts';
 import type { ConsumerConnection } from '../../core/ports/observer.ts';
@@ -31,7 +29,7 @@ export function readCallNumber(r: ByteReader, names: NamesIn): CallNumber {
   return { session: names.read(r), number: r.varint(), floor: r.varint() };
 }
 
-function writeTokens(w: ByteWriter, names: NamesOut, tokens: readonly LeaseToken[]): void {
+export function writeTokens(w: ByteWriter, names: NamesOut, tokens: readonly LeaseToken[]): void {
   w.varint(tokens.length);
   for (const { channel, sequence, attempt } of tokens) {
     names.write(w, channel);
@@ -40,67 +38,11 @@ function writeTokens(w: ByteWriter, names: NamesOut, tokens: readonly LeaseToken
   }
 }
 
-function readTokens(r: ByteReader, names: NamesIn): LeaseToken[] {
+export function readTokens(r: ByteReader, names: NamesIn): LeaseToken[] {
   const tokens: LeaseToken[] = [];
   for (let left = r.varint(); left > 0; left--)
     tokens.push({ channel: names.read(r) as ChannelName, sequence: readNumber(r), attempt: readNumber(r) });
   return tokens;
-}
-
-const CREATE_MISSING = 1;
-const ALL_OR_NOTHING = 2;
-const TOGETHER = 4;
-const ACKS = 8;
-const APPEND = 16;
-const MOVE = 32;
-const QUOTAS_EACH = 64;
-const QUOTAS_PASS = 128;
-/**
- * A prefix byte that stands for `needsValidAcks`, because all eight bits of the flags are taken. No real options have this
- * combination of flags.
- */
-const VALID_ACKS_PREFIX = QUOTAS_EACH | QUOTAS_PASS;
-/** A prefix byte that stands for `early`, and precedes `VALID_ACKS_PREFIX`. It is sent only with a numbered call. */
-const EARLY_PREFIX = VALID_ACKS_PREFIX | 1;
-
-export function writeSendOptions(w: ByteWriter, names: NamesOut, options: SendOptions): void {
-  const { acks, append } = options;
-  if (options.early === true && options.call !== undefined) w.u8(EARLY_PREFIX);
-  if (options.needsValidAcks === true) w.u8(VALID_ACKS_PREFIX);
-  w.u8(
-    (options.createMissing === true ? CREATE_MISSING : 0) |
-      (options.allOrNothing === true ? ALL_OR_NOTHING : 0) |
-      (options.together === true ? TOGETHER : 0) |
-      (options.isMove === true ? MOVE : 0) |
-      (options.quotas === 'each' ? QUOTAS_EACH : 0) |
-      (options.quotas === 'pass' ? QUOTAS_PASS : 0) |
-      (acks === undefined ? 0 : ACKS) |
-      (append === undefined ? 0 : APPEND),
-  );
-  if (acks !== undefined) writeTokens(w, names, acks);
-  if (append !== undefined) writeMessages(w, names, append);
-}
-
-export function readSendOptions(r: ByteReader, names: NamesIn): SendOptions {
-  let flags = r.u8();
-  const options: Mutable<SendOptions> = {};
-  if (flags === EARLY_PREFIX) {
-    options.early = true;
-    flags = r.u8();
-  }
-  if (flags === VALID_ACKS_PREFIX) {
-    options.needsValidAcks = true;
-    flags = r.u8();
-  }
-  if ((flags & CREATE_MISSING) !== 0) options.createMissing = true;
-  if ((flags & ALL_OR_NOTHING) !== 0) options.allOrNothing = true;
-  if ((flags & TOGETHER) !== 0) options.together = true;
-  if ((flags & MOVE) !== 0) options.isMove = true;
-  if ((flags & QUOTAS_EACH) !== 0) options.quotas = 'each';
-  if ((flags & QUOTAS_PASS) !== 0) options.quotas = 'pass';
-  if ((flags & ACKS) !== 0) options.acks = readTokens(r, names);
-  if ((flags & APPEND) !== 0) options.append = readMessages(r, names);
-  return options;
 }
 
 /**

@@ -19,11 +19,12 @@ import { TrackedLocks } from '../partitions/tracked-locks.ts';
 import { forCaller, type NodeSession, type SessionListener } from './link.ts';
 import { readMessages } from './outgoing-codec.ts';
 import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.ts';
-import { readCallNumber, readReceive, readSendOptions, readSettle } from './request-codec.ts';
+import { readCallNumber, readReceive, readSettle } from './request-codec.ts';
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.ts';
 import { ServedSubscriptions } from './served-subscriptions.ts';
 import { NamesIn, readNumber, readValue, writeError, writeValue, type NamesOut } from './values.ts';
-import { readProvenance, readTransfer } from './provenance-codec.ts';
+import { readProvenance } from './provenance-codec.ts';
+import { readSendOptions } from './send-codec.ts';
 import { CALLS } from './calls.ts';
 import type { RemoteCall } from './remote-call.ts';
 import type { CallNumber } from '../../core/call-types.ts';
@@ -336,11 +337,12 @@ export class ServedPartition implements SessionListener, ConsumerHost {
 
   #send(r: ByteReader, call: CallNumber | undefined): Promise<readonly SendOutcome[]> {
     const messages = readMessages(r, this.#names);
-    const options = readSendOptions(r, this.#names);
-    readProvenance(r, options.append === undefined ? messages : [...messages, ...options.append]);
-    const transfer = readTransfer(r);
-    const acks = options.acks && { acks: options.acks.map((token) => this.#ownToken(token)) };
-    return this.#store(() => this.partition.send(messages, { ...options, ...acks, transfer, call }));
+    const options = readSendOptions(r, this.#names, messages);
+    const own =
+      options.acks === undefined
+        ? { ...options, call }
+        : { ...options, call, acks: options.acks.map((token) => this.#ownToken(token)) };
+    return this.#store(() => this.partition.send(messages, own));
   }
 
   #receive(id: number, r: ByteReader): void {

@@ -30,7 +30,10 @@ async function cluster(
       { do: 'create-queue', channel: TARGET },
       { do: 'create-queue', channel: on('subscription') },
     ]);
-    await broker.send(['a', 'b', 'c', 'd'].map((body) => ({ channel: SOURCE, body: Buffer.from(body) })));
+    await broker.send(
+      ['a', 'b', 'c', 'd'].map((body) => ({ channel: SOURCE, body: Buffer.from(body) })),
+      { form: 'send' },
+    );
   });
   return new StoppedJournals(5).import(await machine.export());
 }

@@ -16,7 +16,9 @@ const on = (name: string): ChannelName => name as ChannelName;
 const HOUR_MS = 3_600_000;
 
 async function send(broker: Broker, channel: string, body: string, more = {}): Promise<string> {
-  const [sent] = await broker.send([{ channel: on(channel), body: Buffer.from(body), ...more }]);
+  const [sent] = await broker.send([{ channel: on(channel), body: Buffer.from(body), ...more }], {
+    form: 'send',
+  });
   if (sent?.ok !== true) throw new Error(`${channel} refused ${body}`);
   return sent.id;
 }
@@ -85,7 +87,7 @@ async function machine(): Promise<StoppedJournals> {
       states: [{ lock, bytes: Buffer.from('state') }],
     });
     const shared = { channel: on('twin'), body: Buffer.from('shared') };
-    await broker.send([shared, { ...shared, channel: on('moved'), copyOf: shared }]);
+    await broker.send([shared, { ...shared, channel: on('moved'), copyOf: shared }], { form: 'send' });
     broker.setFanOut(on('topic'), [{ queue: on('copies') }]);
     for (let i = 0; i < 5; i++)
       await broker.append([{ channel: on('topic'), body: Buffer.from(`event ${i}`) }]);

@@ -72,7 +72,7 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
           const outgoing = outgoingOf(request, message);
           const [outcome] = await (usesLog
             ? client.broker.append([outgoing])
-            : client.broker.send([outgoing]));
+            : client.broker.send([outgoing], { form: 'send' }));
           if (outcome !== undefined && 'error' in outcome) throw outcome.error;
           return outcome?.id ?? '';
         }),

@@ -146,7 +146,7 @@ describe('a client behind a policy', () => {
         { channel: name('jobs'), body, policy: { maxReceiveCount: 1, maxReceiveQueue: name('secret') } },
         { channel: name('jobs'), body },
       ],
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
     expect(outcomes.map(({ ok }) => ok)).toEqual([false, true, false, true]);
     expect(broker.queueStats(name('jobs'))?.ready).toBe(2);
@@ -159,7 +159,7 @@ describe('a client behind a policy', () => {
         { channel: name('jobs'), body },
         { channel: name('secret'), body },
       ],
-      { allOrNothing: true },
+      { form: 'send', allOrNothing: true },
     );
     await expect(refused).rejects.toBeInstanceOf(AccessDenied);
     expect(broker.queueStats(name('jobs'))?.ready).toBe(2);
@@ -170,6 +170,7 @@ describe('a client behind a policy', () => {
     await broker.change([{ do: 'create-log', channel: name('secret') }]);
     const append = [{ channel: name('secret'), body }];
     const sent = client('writer').broker.send([{ channel: name('jobs'), body }], {
+      form: 'send',
       createMissing: true,
       append,
     });
@@ -185,9 +186,9 @@ describe('a client behind a policy', () => {
       { do: 'create-queue', channel: name('secret') },
       { do: 'set-alias', alias: name('jobs'), channel: name('secret') },
     ]);
-    const [sent] = await client('family').broker.send([{ channel: name('f.g.1'), body }]);
+    const [sent] = await client('family').broker.send([{ channel: name('f.g.1'), body }], { form: 'send' });
     expect(sent?.ok).toBe(true);
-    const [refused] = await client('writer').broker.send([{ channel: name('jobs'), body }]);
+    const [refused] = await client('writer').broker.send([{ channel: name('jobs'), body }], { form: 'send' });
     expect(refused?.ok).toBe(false);
   });
 
@@ -198,7 +199,7 @@ describe('a client behind a policy', () => {
       { do: 'create-queue', channel: name('secret') },
     ]);
     const { broker: own } = client('family');
-    await own.send([{ channel: name('f'), body }]);
+    await own.send([{ channel: name('f'), body }], { form: 'send' });
     const tokens = await own.receive({
       channel: name('f'),
       max: 1,
@@ -322,7 +323,7 @@ describe('a client behind a policy', () => {
     expect(ends).toEqual([]);
     own.replace(new AccessPolicy(RULES.slice(0, 2)));
     expect(ends).toEqual([expect.any(AccessDenied)]);
-    await broker.send([{ channel: name('jobs'), body }]);
+    await broker.send([{ channel: name('jobs'), body }], { form: 'send' });
     expect(heard).toEqual([]);
     await expect(reader.broker.peek(name('jobs'), 1)).rejects.toBeInstanceOf(AccessDenied);
     own.replace(new AccessPolicy(RULES));
@@ -347,7 +348,7 @@ describe('a client behind a policy', () => {
     expect(await waiting).toBeInstanceOf(AccessDenied);
     expect(await next).toBeInstanceOf(AccessDenied);
     expect(broker.queueStats(name('jobs'))?.waiters).toBe(0);
-    await broker.send([{ channel: name('jobs'), body }]);
+    await broker.send([{ channel: name('jobs'), body }], { form: 'send' });
     expect(await client('owner').broker.receive({ ...wanted, waitMs: 0 })).toHaveLength(1);
   });
 
@@ -377,8 +378,8 @@ describe('a client behind a policy', () => {
     await broker.change([{ do: 'create-queue', channel: name('behind') }]);
     const grant = () => createGrants(broker).toPublish(client('writer'), 'queue', name('jobs'));
     const copies = [{ channel: name('behind'), body }];
-    expect(await client('writer').broker.send(copies)).toMatchObject([{ ok: false }]);
-    expect(await grant().send(copies)).toMatchObject([{ ok: true }]);
+    expect(await client('writer').broker.send(copies, { form: 'send' })).toMatchObject([{ ok: false }]);
+    expect(await grant().send(copies, { form: 'send' })).toMatchObject([{ ok: true }]);
     own.replace(new AccessPolicy([]));
     expect(grant).toThrow(AccessDenied);
   });

@@ -21,12 +21,12 @@ import type {
   Delivery,
   LeaseToken,
   ReceiveRequest,
-  SendOptions,
   SendOutcome,
   SettleRequest,
   SettleResult,
   ResourceAlarm,
 } from '../queue-types.ts';
+import type { SendOptions } from '../send-types.ts';
 import type { Change, RegistryView } from '../registry/types.ts';
 import { AllowedWaits } from './allowed-waits.ts';
 import { authorizedBatches } from './authorized-batches.ts';
@@ -84,15 +84,15 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
 
   // Queues ---------------------------------------------------------------------------------------------------
 
-  async send(messages: readonly OutgoingMessage[], options?: SendOptions): Promise<readonly SendOutcome[]> {
-    if (options?.transfer !== undefined)
-      for (const { channel } of options.transfer.positions) this.#require('log', 'read', channel);
-    if (options?.acks !== undefined) this.#requireTokens(options.acks);
-    if (options?.append !== undefined) this.#requireLogs(options.append);
+  async send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+    if (options.positions !== undefined)
+      for (const { channel } of options.positions) this.#require('log', 'read', channel);
+    if (options.acks !== undefined) this.#requireTokens(options.acks);
+    if (options.append !== undefined) this.#requireLogs(options.append);
     const refusals = this.#refusalsOf(messages);
     if (refusals === undefined) return this.#broker.send(messages, options);
     const [first] = refusals.values();
-    if (first !== undefined && options?.allOrNothing === true) throw first;
+    if (first !== undefined && options.allOrNothing === true) throw first;
     const allowed = messages.filter((_, index) => !refusals.has(index));
     const outcomes = allowed.length === 0 ? [] : await this.#broker.send(allowed, options);
     let next = 0;

@@ -5,7 +5,7 @@ import type { OutgoingMessage } from '../message.ts';
 import { mintedId } from '../message-codec.ts';
 import type { PendingOperation } from '../records/pipeline.ts';
 import { RecordType } from '../records/records.ts';
-import type { EventsAlong } from '../queue/enqueue/plan.ts';
+import type { PreparedEvents } from '../queue/enqueue/plan.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
 import { FORMS } from '../queue/enqueue/forms.ts';
 import { sizeOf, sizeOfPacked } from '../queue/enqueue/batch-size.ts';
@@ -135,21 +135,21 @@ export class Appends {
     ended: (written: boolean) => void,
   ): void {
     const admitted = this.#queues.admission.admitStored(FORMS['routed-dead-letter']);
-    const along = this.#along(events, this.#operation(events, admitted, false, from !== undefined));
+    const prepared = this.#prepare(events, this.#operation(events, admitted, false, from !== undefined));
     const source = from && leavingWhenDurable(this.#core, from);
-    const execution = this.#queues.executor.begin({ outcomes: [], source, bytes: 0 });
+    const execution = this.#queues.executor.begin(admitted, { outcomes: [], source, storedBytes: 0 });
     execution.onEnqueued = () => ended(true);
     execution.onLost = () => ended(false);
-    execution.addEvents(along);
+    execution.addEvents(prepared);
     execution.finish(undefined, undefined);
   }
 
   /** Prepares events for the entry of a send, a move or an intake. Throws `not-found` and the errors of an append. */
-  along(all: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong {
-    return this.#along(all, this.#operation(all, admitted, false, false));
+  prepare(all: readonly OutgoingMessage[], admitted: AdmittedBatch): PreparedEvents {
+    return this.#prepare(all, this.#operation(all, admitted, false, false));
   }
 
-  #along(all: readonly OutgoingMessage[], operation: AppendOperation): EventsAlong {
+  #prepare(all: readonly OutgoingMessage[], operation: AppendOperation): PreparedEvents {
     const bytes = all.reduce((sum, event) => sum + eventBytes(event), 0);
     const events = new ObjectList(operation.parted?.here ?? all);
     return {

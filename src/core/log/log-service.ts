@@ -6,7 +6,7 @@ import { mintIdOf } from '../message-codec.ts';
 import { EntryWriter } from '../records/entry-writer.ts';
 import { ChannelKind, RecordType, writeOpenChannel } from '../records/records.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
-import type { EventsAlong } from '../queue/enqueue/plan.ts';
+import type { PreparedEvents } from '../queue/enqueue/plan.ts';
 import type { QueueService } from '../queue/queue-service.ts';
 import { Appends } from './appends.ts';
 import { BatchService } from './batches/batch-service.ts';
@@ -33,7 +33,7 @@ import {
 } from '../log-types.ts';
 import { isReporting } from '../queue/reports/reporting.ts';
 import { reportRead } from './append-reports.ts';
-import { positionsAlong, writePosition } from './positions.ts';
+import { preparePositions, writePosition } from './positions.ts';
 import { keyAtTime, readEvents } from './event-reads.ts';
 import { IndexPages } from './pages/index-pages.ts';
 import { PageWriter } from './pages/page-writer.ts';
@@ -79,8 +79,8 @@ export class LogService {
         forward: (events, from, ended) => this.#appends.forward(events, from, ended),
       },
       {
-        events: (events, admitted) => this.along(events, admitted),
-        positions: (moves) => positionsAlong(moves, (name) => this.find(name)),
+        events: (events, admitted) => this.prepare(events, admitted),
+        positions: (moves) => preparePositions(moves, (name) => this.find(name)),
       },
     );
     this.#retention = new Retention(core, this);
@@ -175,8 +175,8 @@ export class LogService {
   }
 
   /** See `Appends.along`. */
-  along(events: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong {
-    return this.#appends.along(events, admitted);
+  prepare(events: readonly OutgoingMessage[], admitted: AdmittedBatch): PreparedEvents {
+    return this.#appends.prepare(events, admitted);
   }
 
   /** Finds a log. A missing one throws `not-found` unless `createMissing`. */

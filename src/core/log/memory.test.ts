@@ -22,7 +22,7 @@ describe('a rewind that needs more memory than there is', () => {
 
     await expect(world.rewind({})).rejects.toThrow(/queue 'q'.*STORE_MEMORY_MAX_BYTES/);
     expect(broker.memoryBytes).toBe(before);
-    expect(await broker.send([OTHER])).toMatchObject([{ ok: true }]);
+    expect(await broker.send([OTHER], { form: 'send' })).toMatchObject([{ ok: true }]);
     await world.restart();
     expect(world.broker.queueStats(queue)?.ready).toBe(1);
     const wants = (sequence: number): boolean => sequence > count + 1 - 100;
@@ -42,7 +42,7 @@ describe('the index behind an open transaction', () => {
       { do: 'create-queue', channel: ballast, settings: { durable: false } },
     ]);
     for (let bytes = 0; bytes < ballastBytes; bytes += MIB / 4)
-      await broker.send([{ channel: ballast, body: Buffer.alloc(MIB / 4) }]);
+      await broker.send([{ channel: ballast, body: Buffer.alloc(MIB / 4) }], { form: 'send' });
     await broker.batches.append(batchOf('open', { kind: 'transactional', producerId: 1 }));
     const append = () => broker.batches.append(batchOf('x'));
     const fill = async () => {
@@ -62,6 +62,6 @@ describe('the index behind an open transaction', () => {
 
   it('stops its own log before the other channels', async () => {
     const { broker } = await fillBehindTransaction(16 * MIB, 13.75 * MIB);
-    expect(await broker.send([OTHER])).toMatchObject([{ ok: true }]);
+    expect(await broker.send([OTHER], { form: 'send' })).toMatchObject([{ ok: true }]);
   });
 });

@@ -1,7 +1,7 @@
 import type { ChannelName } from '../channel-name.ts';
 import { BrokerError } from '../errors.ts';
-import type { SourceAlong } from '../queue/enqueue/plan.ts';
-import type { PositionMove } from '../queue-types.ts';
+import type { TransactionalSource } from '../queue/enqueue/plan.ts';
+import type { PositionMove } from '../send-types.ts';
 import type { EntryWriter } from '../records/entry-writer.ts';
 import { RecordType } from '../records/records.ts';
 import { setCursor, type EventLog } from './event-log.ts';
@@ -14,10 +14,10 @@ export function writePosition(w: EntryWriter, log: EventLog, name: string, seque
 }
 
 /** Advances durable positions in the journal entry of a transfer. Throws `lease-lost` if one has moved, is moving or is gone. */
-export function positionsAlong(
+export function preparePositions(
   given: readonly PositionMove[],
   find: (name: ChannelName) => EventLog | undefined,
-): SourceAlong {
+): TransactionalSource {
   const moves = given.map(({ channel, durable, first, last }) => {
     const log = find(channel);
     if (log === undefined || (log.cursors.get(durable) ?? first) >= first || log.advancing?.has(durable))

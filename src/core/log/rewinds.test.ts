@@ -34,10 +34,13 @@ describe('rewinding a queue', () => {
       const world = await new World().open();
       world.faults.holdCommits = where === 'on its way';
       const policy = { delayMs: 1000 };
-      const sent = world.broker.send([
-        { channel: queue, body: Buffer.from('now') },
-        { channel: queue, body: Buffer.from('later'), policy },
-      ]);
+      const sent = world.broker.send(
+        [
+          { channel: queue, body: Buffer.from('now') },
+          { channel: queue, body: Buffer.from('later'), policy },
+        ],
+        { form: 'send' },
+      );
       if (where === 'there') await sent;
       const rewound = world.rewind({});
       world.faults.holdCommits = false;
@@ -95,11 +98,11 @@ describe('rewinding a queue', () => {
 
   it('keeps or drops messages that are not from the log, as requested', async () => {
     const world = await new World().open();
-    await world.broker.send([{ channel: queue, body: Buffer.from('own') }]);
+    await world.broker.send([{ channel: queue, body: Buffer.from('own') }], { form: 'send' });
     await world.append('1');
     await world.rewind({});
     expect(await world.drain()).toEqual(['own', '1']);
-    await world.broker.send([{ channel: queue, body: Buffer.from('own') }]);
+    await world.broker.send([{ channel: queue, body: Buffer.from('own') }], { form: 'send' });
     await world.rewind({ log: undefined, keeps: () => false });
     expect(await world.drain()).toEqual([]);
     await expect(world.rewind({ queue: on('none') })).rejects.toMatchObject({ kind: 'not-found' });
@@ -144,7 +147,7 @@ describe('rewinding a queue', () => {
     const deadLetter = { target: { channel: queue }, reasons: ['rejected'] } as const;
     const settings = { durable: false, deadLetter };
     await world.broker.change([{ do: 'create-queue', channel: memory, settings }]);
-    await world.broker.send([{ channel: memory, body: Buffer.from('letter') }]);
+    await world.broker.send([{ channel: memory, body: Buffer.from('letter') }], { form: 'send' });
     const tokens = await world.broker.receive({ channel: memory, max: 1, waitMs: 0, dispatchMode: lease });
     world.faults.failNextGroup = new BrokerError('unavailable', 'no disk');
     await world.broker.settle({ tokens, settlement: { kind: 'reject' } });
@@ -166,7 +169,10 @@ describe('rewinding a queue', () => {
     const consumer = world.broker.consume({ channel: queue, early: true, ...nobody });
     await turn();
     world.faults.holdCommits = true;
-    const sent = world.broker.send([{ channel: queue, body: Buffer.from('m') }], { early: true });
+    const sent = world.broker.send([{ channel: queue, body: Buffer.from('m') }], {
+      form: 'send',
+      early: true,
+    });
     const rewound = world.rewind({ log: undefined });
     await turn();
     world.faults.holdCommits = false;
@@ -183,14 +189,16 @@ describe('rewinding a queue', () => {
     await world.broker.change([{ do: 'update-queue', channel: queue, settings: { dedupWindowMs: 60_000 } }]);
     const message = { channel: queue, body: Buffer.from('m'), dedupId: 'x' };
     world.faults.holdCommits = true;
-    const lost = expect(world.broker.send([message])).rejects.toMatchObject({ kind: 'unavailable' });
+    const lost = expect(world.broker.send([message], { form: 'send' })).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
     const rewound = world.rewind({ log: undefined });
     await turn();
     world.faults.holdCommits = false;
     world.faults.failNextGroup = new BrokerError('unavailable', 'no disk');
     world.journal?.commit();
     await lost;
-    expect(await world.broker.send([message])).toMatchObject([{ duplicate: false }]);
+    expect(await world.broker.send([message], { form: 'send' })).toMatchObject([{ duplicate: false }]);
     await rewound;
     expect(await world.drain()).toEqual(['m']);
   });

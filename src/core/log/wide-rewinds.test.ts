@@ -21,7 +21,7 @@ describe('a wide rewind', () => {
       turns++;
       if (turns % 20 !== 0) continue;
       // Other requests are served in the tick in which they are made.
-      await world.broker.send([{ channel: on('other'), body: Buffer.from('x') }]);
+      await world.broker.send([{ channel: on('other'), body: Buffer.from('x') }], { form: 'send' });
       const [other] = await world.broker.receive({
         channel: on('other'),
         max: 1,

@@ -18,6 +18,7 @@ import type {
   OutboxPort,
   OutboxAcceptance,
 } from '../queue/enqueue/outbox-port.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
 import type { Acceptance } from '../queue/enqueue/acceptance.ts';
 import type { QueueSettings, SendOutcome } from '../queue-types.ts';
 import { sealed } from './outbox-messages.ts';
@@ -119,7 +120,8 @@ export class Addresses implements OutboxPort {
       );
   }
 
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], form: Form): void {
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], admitted: AdmittedBatch): void {
+    const { form } = admitted;
     let name: ChannelName | undefined;
     let place: ReturnType<Addresses['forSend']>;
     // Take the list now, because a consumer that this send wakes may start another send.
@@ -137,7 +139,7 @@ export class Addresses implements OutboxPort {
           this.#outboxes.isOverdue(place.address.outbox)
         )
           throw new BrokerError('unavailable', "Earlier messages have yet to reach the target's partition");
-        const remote = new RemoteMessage(this, place, message, form);
+        const remote = new RemoteMessage(this, place, message, admitted);
         refusable?.push(remote);
         outcomes[i] = remote;
       }

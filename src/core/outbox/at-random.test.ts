@@ -35,7 +35,9 @@ async function made(): Promise<Partitions> {
 
 function send(p: Partitions, way: string, step: number): void {
   const [witness, one] = [message('witness', `${way} ${step}`), message(way, `${way} ${step}`)];
-  const sent = p.logs.has(way) ? p.at(1).send([witness], { append: [one] }) : p.at(1).send([witness, one]);
+  const sent = p.logs.has(way)
+    ? p.at(1).send([witness], { form: 'send', append: [one] })
+    : p.at(1).send([witness, one], { form: 'send' });
   sent.catch(IGNORE);
 }
 

@@ -31,8 +31,8 @@ async function made(options: Parameters<typeof Partitions.open>[0] = {}): Promis
 async function waiting(options?: Parameters<typeof made>[0]): Promise<Partitions> {
   const p = await made(options);
   p.link = CUT;
-  void p.at(1).send([message('q', 'a')]);
-  void p.at(1).send([message('q', 'c')], { append: [message('log', 'b')] });
+  void p.at(1).send([message('q', 'a')], { form: 'send' });
+  void p.at(1).send([message('q', 'c')], { form: 'send', append: [message('log', 'b')] });
   await p.pass();
   return p;
 }
@@ -40,7 +40,7 @@ async function waiting(options?: Parameters<typeof made>[0]): Promise<Partitions
 /** The queue's messages after recovery and after one more outbox message was sent. */
 async function inTheEnd(p: Partitions): Promise<string> {
   p.link = WORKING;
-  void p.at(1).send([message('q', 'z')]);
+  void p.at(1).send([message('q', 'z')], { form: 'send' });
   await p.pass(2 * LONGEST_PAUSE_MS);
   expect(p.at(1).stats()).toMatchObject({ outboxMessages: 0, liveBytes: 0 });
   return (await p.bodies('q')).join('');
@@ -118,8 +118,8 @@ describe('the target', () => {
 
   it('keeps a high-water mark for each source', async () => {
     const p = await made();
-    await p.at(1).send([message('q', 'a'), message('q', 'b')]);
-    await p.at(0).send([message('q', 'c')]);
+    await p.at(1).send([message('q', 'a'), message('q', 'b')], { form: 'send' });
+    await p.at(0).send([message('q', 'c')], { form: 'send' });
     expect(await p.bodies('q')).toEqual(['a', 'b', 'c']);
   });
 
@@ -131,8 +131,8 @@ describe('the target', () => {
 
   it('stores nothing of a batch in which one message is refused', async () => {
     const p = await waiting({ limits: { messageGroupsMax: 1 } });
-    await p.at(2).send([message('q.g.held', 'held')]);
-    void p.at(1).send([message('q.g.next', 'd')]);
+    await p.at(2).send([message('q.g.held', 'held')], { form: 'send' });
+    void p.at(1).send([message('q.g.next', 'd')], { form: 'send' });
     const before = p.at(2).stats();
     p.link = WORKING;
     await p.pass(100);
@@ -155,12 +155,12 @@ describe('the source', () => {
 
   it('lets no send overtake a move of the same tick', async () => {
     const p = await made();
-    await p.at(1).send([message('from', 'moved'), message('q', 'first')]);
+    await p.at(1).send([message('from', 'moved'), message('q', 'first')], { form: 'send' });
     const tokens = await p.take('from');
     const { journal } = p.leader(1);
     journal.faults.holdCommits = true;
     void p.at(1).settle({ tokens, ...MOVE });
-    void p.at(1).send([message('q', 'sent')]);
+    void p.at(1).send([message('q', 'sent')], { form: 'send' });
     for (let entries = 0; entries < 4; entries++) {
       await p.pass();
       journal.commit(1);
@@ -170,7 +170,7 @@ describe('the source', () => {
 
   it('delivers no moved message before its entry is durable', async () => {
     const p = await made();
-    await p.at(1).send([message('from', 'm'), message('q', 'a')]);
+    await p.at(1).send([message('from', 'm'), message('q', 'a')], { form: 'send' });
     const tokens = await p.take('from');
     const { journal } = p.leader(1);
     Object.assign(journal.faults, { holdCommits: true, failNextGroup: FAILED });
@@ -185,7 +185,7 @@ describe('the source', () => {
 
   it('never reuses the number of a transient outbox message after a crash', async () => {
     const p = await made();
-    await p.at(1).send([message('q', 'a', { transient: true })]);
+    await p.at(1).send([message('q', 'a', { transient: true })], { form: 'send' });
     await p.crash(1);
     expect(await inTheEnd(p)).toBe('az');
   });

@@ -5,7 +5,7 @@ import type { LogService } from '../log/log-service.ts';
 import type { OutgoingMessage } from '../message.ts';
 import { MessageView, type EncodedMessage } from '../message-codec.ts';
 import type { EnqueueRecord } from '../records/records.ts';
-import { NO_IDS, PassedOn } from '../queue/enqueue/acceptance.ts';
+import { NO_IDS, type Acceptance } from '../queue/enqueue/acceptance.ts';
 import { newEnqueueRecord } from '../queue/enqueue/enqueue-record.ts';
 import type { Execution } from '../queue/enqueue/execution.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
@@ -48,7 +48,7 @@ export class IntakeEntry {
   readonly #execution: Execution;
   readonly #reports: (() => void)[] = [];
   /** The message that first stored each content in this entry, so that copies can share it. */
-  readonly #originals = new Map<Uint8Array, PassedOn>();
+  readonly #originals = new Map<Uint8Array, Acceptance>();
 
   constructor(parts: IntakeParts, admitted: AdmittedBatch, execution: Execution) {
     this.#parts = parts;
@@ -133,7 +133,7 @@ export class IntakeEntry {
   }
 
   #appendEvent(event: OutgoingMessage): void {
-    this.#execution.addEvents(this.#parts.logs.along([event], this.#admitted));
+    this.#execution.addEvents(this.#parts.logs.prepare([event], this.#admitted));
   }
 
   #enqueue(
@@ -178,12 +178,12 @@ export class IntakeEntry {
     enqueued: EnqueueRecord,
     message: OutgoingMessage | EncodedMessage,
     ids = NO_IDS,
-  ): PassedOn {
+  ): Acceptance {
     // A message with a dedup id needs its own content, because replay reads the message id from it.
     const mayShare = queue.groupedQueue.settings.durable && enqueued.dedupId === '';
     const content = mayShare && 'encoded' in message ? message.encoded : undefined;
     const original = content && this.#originals.get(content);
-    const arrival = new PassedOn(queue, 'relay', ids);
+    const arrival = this.#admitted.passOn(queue, 'relay', ids);
     this.#execution.store(arrival, enqueued, message, original);
     this.#execution.outcomes.push(arrival);
     if (content !== undefined && original === undefined) this.#originals.set(content, arrival);

@@ -6,7 +6,7 @@ import { FORMS } from '../queue/enqueue/forms.ts';
 import { reportNotEnqueued } from '../queue/reports/enqueues.ts';
 import { isReporting } from '../queue/reports/reporting.ts';
 import { writePosition } from '../log/positions.ts';
-import type { SourceAlong } from '../queue/enqueue/plan.ts';
+import type { TransactionalSource } from '../queue/enqueue/plan.ts';
 import { CONTROLLER, type PeerPartitions } from '../ports/peer-partitions.ts';
 import { notLeader } from '../ports/leadership.ts';
 import { requireRoom, type Candidate } from './full-queues.ts';
@@ -70,10 +70,10 @@ export class Intake {
     if (incoming.some(({ envelope }) => envelope.sender === 'waits'))
       requireRoom(admitted, this.#candidates(incoming));
     const contents = [...new Set(incoming.map(({ content }) => content))];
-    const execution = this.#parts.queues.executor.begin({
+    const execution = this.#parts.queues.executor.begin(admitted, {
       outcomes: [],
       source: this.#markRising(String(source), highWaterMark, last.number),
-      bytes: contents.reduce((sum, { length }) => sum + length, incoming.length * OUTBOX_MESSAGE_BYTES),
+      storedBytes: contents.reduce((sum, { length }) => sum + length, incoming.length * OUTBOX_MESSAGE_BYTES),
     });
     await new IntakeEntry(this.#parts, admitted, execution).append(incoming);
   }
@@ -152,7 +152,7 @@ export class Intake {
   }
 
   /** The source's high-water mark rises in the entry that stores its messages. */
-  #markRising(source: string, before: number, after: number): SourceAlong {
+  #markRising(source: string, before: number, after: number): TransactionalSource {
     const { logs } = this.#parts;
     const marks = logs.byName.get(HIGH_WATER_MARKS) ?? logs.openInternal(HIGH_WATER_MARKS);
     return {

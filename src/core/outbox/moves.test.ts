@@ -13,7 +13,10 @@ function deadLettersTo(target: string | DeadLetterTarget): Partial<QueueSettings
 }
 
 async function reject(p: Partitions, queue: string, ...bodies: string[]): Promise<void> {
-  await p.of(queue).send(bodies.map((body) => message(queue, body)));
+  await p.of(queue).send(
+    bodies.map((body) => message(queue, body)),
+    { form: 'send' },
+  );
   await p.of(queue).settle({ tokens: await p.take(queue), ...REJECT });
 }
 
@@ -29,7 +32,9 @@ describe.each([
     await p.queue('next', target, { ...GROUPS, maxPriority: 9 });
     p.aliases.set('alias', 'next');
     const policy = { expirationMs: 5000, maxReceiveCount: 4 };
-    await p.at(1).send([message('q.g.a', 'low', { policy }), message('q.g.a', 'high', { priority: 7 })]);
+    await p.at(1).send([message('q.g.a', 'low', { policy }), message('q.g.a', 'high', { priority: 7 })], {
+      form: 'send',
+    });
     await p.pass(100);
     const settlement = how === 'move' ? { kind: how, channel: named('alias') } : { kind: how };
     const tokens = [...(await p.take('q'))].reverse();
@@ -127,7 +132,7 @@ describe('dead letters for other partitions', () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
     await Promise.all([p.queue('q', 1, deadLettersTo({ route: 'r:' })), p.log('log', 2)]);
     p.at(1).registerRouter('r', () => [{ channel: named('log'), toLog: true }]);
-    await p.at(1).send([message('q', 'a')]);
+    await p.at(1).send([message('q', 'a')], { form: 'send' });
     void p.at(1).settle({ tokens: await p.take('q'), settlement: { kind: 'reject' } });
     await p.at(1).outboxesDelivered();
     expect(p.at(2).logStats(named('log'))?.events).toBe(1);
@@ -136,7 +141,7 @@ describe('dead letters for other partitions', () => {
   it('are found in the outbox even if they are still being written', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('q', 1, deadLettersTo('dead')), p.queue('dead', 2)]);
-    await p.at(1).send([message('q', 'a')]);
+    await p.at(1).send([message('q', 'a')], { form: 'send' });
     p.link = CUT;
     void p.at(1).settle({ tokens: await p.take('q'), settlement: { kind: 'reject' } });
     expect(await p.at(1).hasOutboxMessageFor(named('dead'))).toBe(true);
@@ -147,9 +152,9 @@ describe('dead letters for other partitions', () => {
     await p.queue('door', 1, { ...deadLettersTo('dead'), maxLength: 1, overflow: 'reject-dead-letter' });
     await p.queue('head', 1, { ...deadLettersTo('dead'), maxLength: 1, messageTtlMs: 100 });
     await p.queue('dead', 2);
-    await p.at(1).send([message('door', 'stays'), message('door', 'refused')]);
+    await p.at(1).send([message('door', 'stays'), message('door', 'refused')], { form: 'send' });
     expect(await p.bodies('dead')).toEqual(['refused']);
-    await p.at(1).send([message('head', 'dropped'), message('head', 'expired')]);
+    await p.at(1).send([message('head', 'dropped'), message('head', 'expired')], { form: 'send' });
     await p.pass();
     expect(await p.bodies('dead')).toEqual(['refused', 'dropped']);
     // The dropped message has kept its expiry time.
@@ -172,7 +177,7 @@ describe('dead letters for other partitions', () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('q', 1, deadLettersTo('dead')), p.queue('dead', 1)]);
     p.queues.delete('dead');
-    await p.at(1).send([message('q', 'a')]);
+    await p.at(1).send([message('q', 'a')], { form: 'send' });
     const tokens = await p.take('q');
     const moved = p.at(1).settle({ tokens, settlement: { kind: 'move', channel: named('dead') } });
     await expect(moved).rejects.toMatchObject({ kind: 'not-found' });
@@ -201,7 +206,7 @@ describe('an outbox message whose channel has changed in transit', () => {
     await Promise.all([p.queue('moved', 2), p.queue('gone', 2), p.queue('stays', 2), p.log('log', 2)]);
     p.link = CUT;
     const messages = [message('moved', 'a'), message('gone', 'b'), message('stays', 'c')];
-    void p.at(1).send(messages, { append: [message('log', 'e')] });
+    void p.at(1).send(messages, { form: 'send', append: [message('log', 'e')] });
     await p.pass();
     p.queues.delete('gone');
     await Promise.all([p.queue('moved', 0), p.log('log', 0)]);

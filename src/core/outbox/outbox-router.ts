@@ -8,7 +8,7 @@ import type { AppendOptions, AppendResult } from '../log-types.ts';
 import type { OutgoingMessage } from '../message.ts';
 import type { PeerPartitions } from '../ports/peer-partitions.ts';
 import type { Form } from '../queue/enqueue/forms.ts';
-import type { SendDetails } from '../queue/enqueue/send-form.ts';
+import type { SendOptions } from '../send-types.ts';
 import type { QueueService } from '../queue/queue-service.ts';
 import { queueIsFull } from '../queue/state/bounds.ts';
 import type { SendOutcome, SettleRequest, SettleResult } from '../queue-types.ts';
@@ -97,7 +97,7 @@ export class OutboxRouter {
 
   send(
     messages: readonly OutgoingMessage[],
-    options: SendDetails,
+    options: SendOptions,
     form: Form,
   ): Promise<readonly SendOutcome[]> {
     const since = this.#outboxes.written;
@@ -121,7 +121,7 @@ export class OutboxRouter {
   async #withRefusals(
     { stored, answer }: Record<'stored' | 'answer', Promise<readonly SendOutcome[]>>,
     refusable: readonly RemoteMessage[],
-    { call }: SendDetails,
+    { call }: SendOptions,
   ): Promise<readonly SendOutcome[]> {
     const refusals = new Map<SendOutcome, SendOutcome>();
     const refuse = (message: RemoteMessage, refusal: Refusal): void => {

@@ -5,6 +5,8 @@ import type { EnqueueRecord } from '../records/records.ts';
 import { isLimited } from '../queue/state/bounds.ts';
 import type { Address, OutboxPort, OutboxAcceptance } from '../queue/enqueue/outbox-port.ts';
 import type { Form } from '../queue/enqueue/forms.ts';
+import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
+import type { Origin } from '../queue/enqueue/landing.ts';
 import { Acceptance } from '../queue/enqueue/acceptance.ts';
 import type { QueueSettings } from '../queue-types.ts';
 import { arrivalTerms, type ArrivalTarget } from '../queue/enqueue/arrival-terms.ts';
@@ -23,7 +25,7 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     outboxPort: OutboxPort,
     place: { address: Address; settings: QueueSettings },
     message: OutgoingMessage,
-    form: Form,
+    { form }: AdmittedBatch,
   ) {
     super(place.address.outbox, message);
     this.#outboxPort = outboxPort;
@@ -31,6 +33,10 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
     this.#settings = place.settings;
     this.#message = message;
     this.#form = form;
+  }
+
+  get origin(): Origin {
+    return 'sender';
   }
 
   override get channel(): ChannelName {

@@ -21,7 +21,9 @@ describe('a send with messages for another partition', () => {
       priority: 9,
       policy: { delayMs: 500, expirationMs: 4000, maxReceiveCount: 3 },
     };
-    const sent = await p.at(1).send([message('near.g.a', 'm', more), message('alias.g.a', 'm', more)]);
+    const sent = await p
+      .at(1)
+      .send([message('near.g.a', 'm', more), message('alias.g.a', 'm', more)], { form: 'send' });
     const [here, there] = sent as [SendResult, SendResult];
     const { enqueuedAt, expiresAt, delayedTo } = here;
     expect(there).toMatchObject({ ok: true, sequence: 0, enqueuedAt, expiresAt, delayedTo });
@@ -38,18 +40,28 @@ describe('a send with messages for another partition', () => {
     const p = await Partitions.open();
     await p.queue('q', 2, { maxPriority: 3, dedupWindowMs: 60_000 });
     const twice = message('q', 'once', { dedupId: 'd' });
-    const [first] = await p.at(1).send([twice, twice, message('q', 'urgent', { priority: 2 })]);
+    const [first] = await p
+      .at(1)
+      .send([twice, twice, message('q', 'urgent', { priority: 2 })], { form: 'send' });
     await p.crash(2);
-    await p.at(1).send([twice]);
+    await p.at(1).send([twice], { form: 'send' });
     expect(await p.bodies('q')).toEqual(['urgent', 'once']);
-    expect(await p.at(2).send([twice])).toMatchObject([{ duplicate: true, id: (first as SendResult).id }]);
+    expect(await p.at(2).send([twice], { form: 'send' })).toMatchObject([
+      { duplicate: true, id: (first as SendResult).id },
+    ]);
   });
 
   it('writes them, its events and its acknowledgements in one entry, or nothing', async () => {
     const p = await Partitions.open();
     await Promise.all([p.queue('in', 1), p.queue('out', 2), p.log('near', 1), p.log('far', 0)]);
-    await p.at(1).send([message('in', 'job')]);
-    const options = { acks: await p.take('in'), append: [message('far', 'e1'), message('near', 'e2')] };
+    await p.at(1).send([message('in', 'job')], { form: 'send' });
+    const options = {
+      form: 'move',
+      allOrNothing: false,
+      onlyAsLeader: false,
+      acks: await p.take('in'),
+      append: [message('far', 'e1'), message('near', 'e2')],
+    } as const;
     const refused = await p
       .at(1)
       .send([message('out', 'a'), message('none', 'b')], { ...options, allOrNothing: true });
@@ -76,7 +88,7 @@ describe('a send with messages for another partition', () => {
     for (const name of names) await p.queue(name, name === 'b' ? 1 : 2);
     const first = message('a', 'x'.repeat(50_000));
     const copies = names.slice(1).map((name) => ({ ...first, channel: named(name), copyOf: first }));
-    const sent = (await p.at(1).send([first, ...copies])) as SendResult[];
+    const sent = (await p.at(1).send([first, ...copies], { form: 'send' })) as SendResult[];
     for (const partition of [1, 2]) expect(p.leader(partition).journal.stats().bytes).toBeLessThan(60_000);
     await p.crash(2);
     const got = await Promise.all(names.map(async (name) => (await p.take(name))[0]?.message));
@@ -94,7 +106,10 @@ describe('a send with messages for another partition', () => {
     const bodies = Array.from({ length: 2500 }, (_, i) =>
       i === 1 ? 'x'.repeat(BATCH_BYTES_MAX * 2) : String(i),
     );
-    await p.at(1).send(bodies.map((body) => message('q', body)));
+    await p.at(1).send(
+      bodies.map((body) => message('q', body)),
+      { form: 'send' },
+    );
     expect(sizes).toEqual([1, 1, BATCH_MESSAGES_MAX, BATCH_MESSAGES_MAX, 498]);
     expect(await p.bodies('q')).toEqual(bodies);
   });
@@ -102,7 +117,7 @@ describe('a send with messages for another partition', () => {
   it('reaches in-memory queues, and refuses an invalid channel name', async () => {
     const p = await Partitions.open();
     await p.queue('q', 0, { ...GROUPS, durable: false });
-    const sent = await p.at(1).send([message('q.g.a b', 'bad'), message('q', 'good')]);
+    const sent = await p.at(1).send([message('q.g.a b', 'bad'), message('q', 'good')], { form: 'send' });
     expect(sent).toMatchObject([{ error: { kind: 'invalid-argument' } }, { ok: true }]);
     expect(await p.bodies('q')).toEqual(['good']);
   });
@@ -113,7 +128,10 @@ describe('a send with messages for another partition', () => {
     await p.queue('q', 2, { maxLength: 1, overflow: 'reject-dead-letter', deadLetter });
     await p.queue('strict', 2, { maxLength: 1, overflow: 'reject', deadLetter });
     await p.queue('dead', 1);
-    await p.at(0).send(['q', 'strict'].flatMap((name) => [message(name, 'a'), message(name, name)]));
+    await p.at(0).send(
+      ['q', 'strict'].flatMap((name) => [message(name, 'a'), message(name, name)]),
+      { form: 'send' },
+    );
     await p.pass();
     const found = await Promise.all(['q', 'strict', 'dead'].map((name) => p.bodies(name)));
     expect(found).toEqual([['a'], ['a'], ['q']]);
@@ -129,7 +147,9 @@ describe('a send with messages for another partition', () => {
       for (const name of ['near', 'far']) {
         const outcomes = await p
           .at(0)
-          .send([...['a', 'b', 'c'].map((body) => message(name, body)), message('other', name)]);
+          .send([...['a', 'b', 'c'].map((body) => message(name, body)), message('other', name)], {
+            form: 'send',
+          });
         const refusal = { ok: false, error: { kind: 'limit', message: `Queue '${name}' is full` } };
         expect(outcomes).toMatchObject([{ ok: true }, { ok: true }, refusal, { ok: true }]);
         expect(await p.bodies(name)).toEqual(['a', 'b']);
@@ -141,7 +161,9 @@ describe('a send with messages for another partition', () => {
   it('makes a full queue keep a batch that was accepted as a whole', async () => {
     const p = await Partitions.open();
     await p.queue('q', 2, { maxLength: 1, overflow: 'reject' });
-    const outcomes = await p.at(0).send([message('q', 'a'), message('q', 'b')], { allOrNothing: true });
+    const outcomes = await p
+      .at(0)
+      .send([message('q', 'a'), message('q', 'b')], { form: 'send', allOrNothing: true });
     expect(outcomes).toMatchObject([{ ok: true }, { ok: true }]);
     expect(await p.bodies('q')).toEqual(['a', 'b']);
   });
@@ -156,13 +178,13 @@ describe('a send with messages for another partition', () => {
     const p = await Partitions.open();
     await p.queue('q', 2, { maxLength: 1, ...settings });
     p.link = CUT;
-    const sent = p.at(0).send([message('q', 'a'), message('q', 'b')]);
+    const sent = p.at(0).send([message('q', 'a'), message('q', 'b')], { form: 'send' });
     await p.pass();
     await p.pass(DELIVERY_WAIT_MS + 100);
     expect(await sent).toMatchObject([{ ok: true }, { ok: true }]);
     p.link = WORKING;
     await p.pass(1000);
-    expect(await p.at(0).send([message('q', 'c')])).toMatchObject([{ ok: false }]);
+    expect(await p.at(0).send([message('q', 'c')], { form: 'send' })).toMatchObject([{ ok: false }]);
     expect(await p.bodies('q')).toEqual(['a', 'b']);
   });
 });
@@ -172,7 +194,12 @@ describe('an unreachable partition', () => {
     const p = await Partitions.open();
     await p.queue('far', 2, { maxLength: 1 });
     const transfer = (body: string) =>
-      p.at(1).send([message('far', body)], { transfer: { positions: [], reports: [] } });
+      p.at(1).send([message('far', body)], {
+        form: 'log-transfer',
+        allOrNothing: false,
+        mayDrop: [],
+        positions: [],
+      });
     p.link = CUT;
     const sent = transfer('a');
     await p.pass();
@@ -193,13 +220,13 @@ describe('an unreachable partition', () => {
     const ended: string[] = [];
     void p
       .at(1)
-      .send([message('far', 'a')])
+      .send([message('far', 'a')], { form: 'send' })
       .then(() => ended.push('send'));
     void p
       .at(1)
       .outboxesDelivered()
       ?.then(() => ended.push('wait'));
-    await p.at(1).send([message('near', 'b'), message('home', 'c')]);
+    await p.at(1).send([message('near', 'b'), message('home', 'c')], { form: 'send' });
     await p.pass(DELIVERY_WAIT_MS - 100);
     expect(ended).toEqual([]);
     await p.pass(200);
@@ -216,7 +243,7 @@ describe('an unreachable partition', () => {
     const p = await Partitions.open();
     await p.queue('far', 2);
     p.link = CUT;
-    const sent = p.at(1).send([message('far', 'a')]);
+    const sent = p.at(1).send([message('far', 'a')], { form: 'send' });
     await p.pass();
     p.at(1).drain();
     expect(await sent).toMatchObject([{ ok: true }]);
@@ -231,13 +258,17 @@ describe('an unreachable partition', () => {
     await Promise.all([p.queue('near', 1, { deadLetter }), p.queue('far', 2), p.log('l', 1), p.log('fl', 2)]);
     p.at(1).setFanOut(named('l'), [{ queue: named('far') }]);
     p.leader(2).journal.faults.lowSpace = true;
-    void p.at(1).send([message('far', 'a'), message('far', 'b')]);
+    void p.at(1).send([message('far', 'a'), message('far', 'b')], { form: 'send' });
     await p.pass();
     const full = { kind: 'unavailable' };
-    await expect(p.at(1).send([message('near', 'x'), message('far', 'x')])).rejects.toMatchObject(full);
-    await expect(p.at(1).send([], { append: [message('fl', 'x')] })).rejects.toMatchObject(full);
+    await expect(
+      p.at(1).send([message('near', 'x'), message('far', 'x')], { form: 'send' }),
+    ).rejects.toMatchObject(full);
+    await expect(p.at(1).send([], { form: 'send', append: [message('fl', 'x')] })).rejects.toMatchObject(
+      full,
+    );
     await expect(p.at(1).append([message('l', 'x')])).rejects.toMatchObject(full);
-    await p.at(1).send([message('near', 'c')]);
+    await p.at(1).send([message('near', 'c')], { form: 'send' });
     await p.at(1).settle({ tokens: await p.take('near'), settlement: { kind: 'reject' } });
     // The outbox drains during the alarm, as soon as there is room for moves.
     p.leader(2).journal.faults.moveRoomBytes = 1000;
@@ -253,7 +284,7 @@ describe('partitions of one cluster', () => {
     for (const at of [0, 1, 2]) {
       await Promise.all([p.queue(`q${at}`, at), p.log(`l${at}`, at)]);
       await p.restart(at);
-      const [sent] = (await p.at(at).send([message(`q${at}`, 'm')])) as [SendResult];
+      const [sent] = (await p.at(at).send([message(`q${at}`, 'm')], { form: 'send' })) as [SendResult];
       const [appended] = await p.at(at).append([message(`l${at}`, 'e')]);
       const [event] = await p.at(at).readLog({ channel: named(`l${at}`), fromSequence: 1, max: 1 });
       expect([(await p.take(`q${at}`))[0]?.message.id, event?.message.id]).toEqual([sent.id, appended?.id]);
@@ -268,10 +299,12 @@ describe('partitions of one cluster', () => {
     const own = p.at(1).memoryBytes;
     const other = { memoryBytes: 100_001 - own, holdings: () => [] };
     p.accounts[1]?.stored.add(other);
-    await expect(p.at(1).send([message('q', 'm')])).rejects.toMatchObject({ kind: 'unavailable' });
+    await expect(p.at(1).send([message('q', 'm')], { form: 'send' })).rejects.toMatchObject({
+      kind: 'unavailable',
+    });
     expect([p.at(1).resourceAlarms(), p.at(1).stats().memoryBytes]).toEqual([['memory'], own]);
     other.memoryBytes--;
-    expect(await p.at(1).send([message('q', 'm')])).toMatchObject([{ ok: true }]);
+    expect(await p.at(1).send([message('q', 'm')], { form: 'send' })).toMatchObject([{ ok: true }]);
   });
 });
 
@@ -280,7 +313,7 @@ describe('a message whose queue is deleted while it is on its way', () => {
     const p = await Partitions.open();
     for (const name of ['going', 'staying']) await p.queue(name, 2);
     p.link = CUT;
-    const sending = p.at(1).send([message('going', 'a'), message('staying', 'b')]);
+    const sending = p.at(1).send([message('going', 'a'), message('staying', 'b')], { form: 'send' });
     await p.pass();
     return { p, sending, countDrops: vi.spyOn(p.events, 'countDrops') };
   }

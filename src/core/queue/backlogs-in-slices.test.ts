@@ -23,6 +23,7 @@ async function withBacklog(thousands: number, { delayMs = 0, retentionMs = 0 } =
   for (let i = 0; i < thousands; i++)
     await broker.send(
       Array.from({ length: 1000 }, () => ({ channel, body, policy: { delayMs: delayMs && delayMs + i } })),
+      { form: 'send' },
     );
   return { broker, clock, journal, ready: () => broker.queueStats(channel)?.ready };
 }
@@ -60,7 +61,10 @@ describe('a deleted queue with a large backlog', () => {
     } as const;
     await broker.change([create]);
     for (let sent = 0; sent < COUNT; sent += 1000)
-      await broker.send(Array.from({ length: 1000 }, () => ({ channel: group, body })));
+      await broker.send(
+        Array.from({ length: 1000 }, () => ({ channel: group, body })),
+        { form: 'send' },
+      );
     let resume = (): void => undefined;
     vi.spyOn(Slice.prototype, 'isSpent').mockReturnValue(true);
     const next = vi
@@ -70,7 +74,7 @@ describe('a deleted queue with a large backlog', () => {
     while (next.mock.calls.length === 0) await nextTurn();
     vi.restoreAllMocks();
     await broker.change([create]);
-    await broker.send([{ channel: group, body }]);
+    await broker.send([{ channel: group, body }], { form: 'send' });
     const { bytes } = broker.queueStats(grouped)!;
     await broker.checkpoint();
     expect(broker.stats().liveBytes).toBeGreaterThan(bytes);
@@ -107,7 +111,7 @@ describe('a large backlog', () => {
     const { broker, ready } = await withBacklog(22);
     shortenSlices(2000);
     await broker.change([{ do: 'update-queue', channel, settings: { maxLength: 5, overflow: 'drop-head' } }]);
-    await broker.send([{ channel, body }]);
+    await broker.send([{ channel, body }], { form: 'send' });
     expect(ready()).toBeGreaterThan(5);
     await expect.poll(ready).toBe(5);
   });
@@ -127,7 +131,7 @@ describe('a large backlog', () => {
     await nextTurn();
     const [first] = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
     expect(first?.sequence).toBe(PURGE_STEP_MESSAGES + 1);
-    await broker.send([{ channel, body }]);
+    await broker.send([{ channel, body }], { form: 'send' });
     expect([ready(), await restarted()]).toEqual(Array(2).fill(count - PURGE_STEP_MESSAGES));
     resume();
     expect(await purging).toEqual({ ready: count, delayed: 0, inFlight: 0 });

@@ -18,12 +18,12 @@ import { ChosenDeliveries } from './dispatch/chosen-deliveries.ts';
 import { LockService } from './locks/lock-service.ts';
 import { LockWaits } from './locks/lock-waits.ts';
 import { Admission } from './enqueue/admission.ts';
-import type { LogsAlong } from './enqueue/plan.ts';
+import type { LogPort } from './enqueue/plan.ts';
 import { Enqueuer } from './enqueue/enqueuer.ts';
 import { Executor } from './enqueue/execution.ts';
 import { FORMS, type Form } from './enqueue/forms.ts';
 import { abandonArrival, landArrival } from './enqueue/landing.ts';
-import type { SendDetails } from './enqueue/send-form.ts';
+import type { SendOptions } from '../send-types.ts';
 import { activityOf } from './state/activity.ts';
 import { Bodies } from './state/bodies.ts';
 import type { ChannelIds } from './channels.ts';
@@ -154,9 +154,9 @@ export class QueueService {
   }
 
   /** Enables dead-lettering to logs, and events in the entry of a send. */
-  connectLogs(logs: DeadLetterLogs, along: LogsAlong): void {
+  connectLogs(logs: DeadLetterLogs, port: LogPort): void {
     this.deadLetters.logs = logs;
-    this.#enqueuer.logsAlong = along;
+    this.#enqueuer.logPort = port;
   }
 
   #retentionSource(): DeadlineSource {
@@ -185,12 +185,12 @@ export class QueueService {
   // These methods are not async, which saves one promise per call.
   send(
     messages: readonly OutgoingMessage[],
-    options: SendDetails,
+    options: SendOptions,
     form: Form,
   ): Promise<readonly SendOutcome[]> {
     if (
       messages.length === 0 &&
-      !options.transfer &&
+      options.positions === undefined &&
       (options.append?.length ?? 0) + (options.acks?.length ?? 0) === 0
     )
       return Promise.resolve([]);
@@ -284,7 +284,7 @@ export class QueueService {
         );
       const deletion =
         request.settlement.kind === 'move' &&
-        this.admission.deletionToAwait(FORMS.move, [request.settlement]);
+        this.admission.deletionToAwait(FORMS.settlement, [request.settlement]);
       if (deletion) return this.#settleAfter((done) => void deletion.then(done), request);
       const settled = this.#settlements.settle(request);
       // After a release, dispatch only in a microtask, so that the releasing consumers can grant credit and compete for the

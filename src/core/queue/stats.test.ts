@@ -18,6 +18,7 @@ it.each([3, 100])(
     await broker.change([{ do: 'create-queue', channel, settings: { subChannelMarks: ['.g.'] } }]);
     await broker.send(
       Array.from({ length: count }, (_, i) => ({ channel: channelName(`q.g.${i}`), body: Buffer.from('x') })),
+      { form: 'send' },
     );
     await broker.receive({
       channel: channelName('q.g.0'),
@@ -50,7 +51,7 @@ describe('counts', () => {
       { do: 'create-queue', channel: other },
       { do: 'create-queue', channel: source, settings: { deadLetter } },
     ]);
-    await broker.send([{ channel: source, body }]);
+    await broker.send([{ channel: source, body }], { form: 'send' });
     return { broker, journal };
   }
 
@@ -60,7 +61,13 @@ describe('counts', () => {
       const { broker, journal } = await start();
       const tokens = await broker.receive(RECEIVE);
       journal.faults.holdCommits = true;
-      if (kind === 'move') void broker.send([{ channel: target, body }], { acks: tokens });
+      if (kind === 'move')
+        void broker.send([{ channel: target, body }], {
+          form: 'move',
+          allOrNothing: false,
+          onlyAsLeader: false,
+          acks: tokens,
+        });
       else await broker.settle({ tokens, settlement: { kind: 'reject' } });
       expect(broker.refresh([other])).toBeUndefined();
       expect(broker.refresh([target], { waitsForLeader: true, skipsWrites: true })).toBeUndefined();

@@ -15,6 +15,7 @@ it('a transient message does not wait for the disk, and is lost in a power failu
   const send = async (text: string, transient: boolean): Promise<number> => {
     const before = journal.stats().syncs;
     const [outcome] = await broker.send([{ channel, body: Buffer.from(text), transient }], {
+      form: 'send',
       createMissing: true,
     });
     expect(outcome?.ok).toBe(true);
@@ -51,7 +52,10 @@ it('a send to a queue in memory does not overtake an earlier one that waits for 
     onCancel: () => undefined,
   });
   const send = (id: string, ...channels: ChannelName[]): Promise<unknown> =>
-    broker.send(channels.map((to) => ({ channel: to, id, body: Buffer.from(id) })));
+    broker.send(
+      channels.map((to) => ({ channel: to, id, body: Buffer.from(id) })),
+      { form: 'send' },
+    );
 
   await Promise.all([send('1', inMemory, channel), send('2', inMemory), send('3', inMemory)]);
   expect(ids).toEqual(['1', '2', '3']);

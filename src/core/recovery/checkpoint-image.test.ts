@@ -52,7 +52,10 @@ describe('a broker at rest', () => {
   const newStore = () =>
     new SimulatedStore({ extentBytes: 4 << 20, limits: { checkpointEveryBytes: 1 << 20 } });
   const sendKiB = (broker: OpenBroker, length: number) =>
-    broker.send(Array.from({ length }, () => ({ channel, body: Buffer.alloc(1024, 'x') })));
+    broker.send(
+      Array.from({ length }, () => ({ channel, body: Buffer.alloc(1024, 'x') })),
+      { form: 'send' },
+    );
 
   it('writes one checkpoint within a minute, so that a restart after a crash replays little', async () => {
     const store = newStore();

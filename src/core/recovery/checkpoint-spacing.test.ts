@@ -14,7 +14,7 @@ function open(journal: MemoryJournal, checkpointEveryCommits: number): Promise<O
 
 async function sendOneByOne(broker: OpenBroker, count: number): Promise<void> {
   for (let i = 0; i < count; i++)
-    await broker.send([{ channel: QUEUE, body: Buffer.from('x') }], { createMissing: true });
+    await broker.send([{ channel: QUEUE, body: Buffer.from('x') }], { form: 'send', createMissing: true });
 }
 
 it('a checkpoint is written after a fixed number of commits, however small they are', async () => {

@@ -35,7 +35,10 @@ describe('a checkpoint of format 1', () => {
     const old = await openBroker({ journal: before, clock, log: silentLog });
     const settings = { maxLengthBytes: 1000 };
     await old.change([{ do: 'create-queue', channel, settings }]);
-    await old.send(['a', 'b'].map((body) => ({ channel, body: Buffer.from(body.repeat(400)) })));
+    await old.send(
+      ['a', 'b'].map((body) => ({ channel, body: Buffer.from(body.repeat(400)) })),
+      { form: 'send' },
+    );
     await old.checkpoint();
     const checkpoint = await before.checkpoint();
     if (checkpoint === undefined) throw new Error('no checkpoint');
@@ -45,7 +48,7 @@ describe('a checkpoint of format 1', () => {
     const broker = await openBroker({ journal: after, clock, log: silentLog });
     expect(broker.queueStats(channel)).toMatchObject({ ready: 2 });
     // 2 × 413 bytes as they were counted then, and 175 of a body make too much.
-    await broker.send([{ channel, body: Buffer.alloc(175) }]);
+    await broker.send([{ channel, body: Buffer.alloc(175) }], { form: 'send' });
     clock.advance(100);
     const peeked = await broker.peek(channel, 10);
     expect(peeked.map(({ message }) => message.body.length)).toEqual([400, 175]);
@@ -63,7 +66,10 @@ describe('a checkpoint', () => {
       await broker.change([{ do: 'create-queue', channel }]);
       const bodies = Array.from({ length: count }, (_, i) => String(i));
       for (let at = 0; at < count; at += 1000)
-        await broker.send(bodies.slice(at, at + 1000).map((body) => ({ channel, body: Buffer.from(body) })));
+        await broker.send(
+          bodies.slice(at, at + 1000).map((body) => ({ channel, body: Buffer.from(body) })),
+          { form: 'send' },
+        );
       await broker.close();
       const data = (await journal.checkpoint())?.data.length ?? 0;
       expect(data).toBeLessThan((count + 20) * SLOT_BYTES + 1000);
@@ -83,14 +89,14 @@ describe('a checkpoint', () => {
     const request = { channel, max: 1, waitMs: 0, dispatchMode: lease };
     const first = await openBroker({ journal, clock, log: silentLog });
     await first.change([{ do: 'create-queue', channel }]);
-    await first.send([{ channel, body: Buffer.from('old') }]);
+    await first.send([{ channel, body: Buffer.from('old') }], { form: 'send' });
     const [old] = await first.receive(request);
     await first.change([{ do: 'delete-queue', channel }]);
     await first.close();
     const again = createMemoryJournal({ image: journal.image() });
     const broker = await openBroker({ journal: again, clock, log: silentLog });
     await broker.change([{ do: 'create-queue', channel }]);
-    await broker.send([{ channel, body: Buffer.from('new') }]);
+    await broker.send([{ channel, body: Buffer.from('new') }], { form: 'send' });
     const [taken] = await broker.receive(request);
     expect([broker.holds(old!), broker.holds(taken!)]).toEqual([false, true]);
     await broker.close();
@@ -104,14 +110,16 @@ describe('a checkpoint', () => {
     const settings = { maxLengthBytes: 100, overflow: 'reject' } as const;
     await first.change([{ do: 'create-queue', channel, settings }]);
     faults.holdCommits = true;
-    const sent = first.send([{ channel, body: Buffer.alloc(60) }]);
+    const sent = first.send([{ channel, body: Buffer.alloc(60) }], { form: 'send' });
     const written = first.checkpoint();
     faults.holdCommits = false;
     journal.commit();
     await Promise.all([sent, written]);
     const again = createMemoryJournal({ image: journal.crash() });
     const broker = await openBroker({ journal: again, clock, log: silentLog });
-    expect(await broker.send([{ channel, body: Buffer.alloc(60) }])).toMatchObject([{ ok: false }]);
+    expect(await broker.send([{ channel, body: Buffer.alloc(60) }], { form: 'send' })).toMatchObject([
+      { ok: false },
+    ]);
     await broker.close();
   });
 });

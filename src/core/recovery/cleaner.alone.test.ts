@@ -40,9 +40,9 @@ async function withThinBacklog(count: number, bodyBytes: number) {
   const bodyOf = (index: number) => Buffer.from(String(index).padEnd(bodyBytes));
   for (let first = 0; first < count; first += BATCH) {
     const kept = Array.from({ length: BATCH }, (_, at) => ({ channel: KEPT, body: bodyOf(first + at) }));
-    await broker.send(kept, { createMissing: true });
+    await broker.send(kept, { form: 'send', createMissing: true });
     const passing = { channel: PASSING, body: Buffer.alloc(2 * BATCH * (bodyBytes + 50)) };
-    await broker.send([passing], { createMissing: true });
+    await broker.send([passing], { form: 'send', createMissing: true });
     await broker.purge(PASSING, { ready: true, delayed: true, inFlight: true });
   }
   await broker.close();

@@ -23,7 +23,10 @@ async function withLongWindow() {
   const broker = await open(journal);
   await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { dedupWindowMs: WINDOW_MS } }]);
   const send = (ids: number[]) =>
-    broker.send(ids.map((id) => ({ channel: QUEUE, body: Buffer.from('m'), dedupId: `id-${id}` })));
+    broker.send(
+      ids.map((id) => ({ channel: QUEUE, body: Buffer.from('m'), dedupId: `id-${id}` })),
+      { form: 'send' },
+    );
   for (let id = 0; id < IDS; id += 500) {
     if (id === IDS / 2) clock.advance(1000);
     await send(range(id, id + 500));

@@ -19,7 +19,8 @@ it('consumed messages are freed when the store is nearly full, however little wa
   const clock = new ManualClock();
   const broker = await openBroker({ journal, clock, log: silentLog });
   await broker.change([{ do: 'create-queue', channel: QUEUE, settings: {} }]);
-  for (let i = 0; i < MESSAGES; i++) await broker.send([{ channel: QUEUE, body: Buffer.alloc(10_000, i) }]);
+  for (let i = 0; i < MESSAGES; i++)
+    await broker.send([{ channel: QUEUE, body: Buffer.alloc(10_000, i) }], { form: 'send' });
   journal.reportLackOfSpace();
   await turns();
   // All of it is still unconsumed.

@@ -12,7 +12,10 @@ async function exported(): Promise<readonly PortableItem[]> {
   const source = new StoppedJournals(1);
   await source.serve(CONTROLLER, async (broker) => {
     await broker.change([{ do: 'create-queue', channel }]);
-    await broker.send(['a', 'b'].map((text) => ({ channel, body: Buffer.alloc(1 << 20, text) })));
+    await broker.send(
+      ['a', 'b'].map((text) => ({ channel, body: Buffer.alloc(1 << 20, text) })),
+      { form: 'send' },
+    );
   });
   return source.export();
 }

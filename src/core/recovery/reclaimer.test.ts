@@ -26,7 +26,10 @@ async function withBacklog(
   await broker.change([QUEUE, OTHER].map((channel) => ({ do: 'create-queue', channel, settings: {} })));
   for (let batch = 0; batch < messages / BATCH; batch++) {
     const message = { channel: queueOf(batch), body: Buffer.alloc(BODY_BYTES, 'x') };
-    await broker.send(Array.from({ length: BATCH }, () => message));
+    await broker.send(
+      Array.from({ length: BATCH }, () => message),
+      { form: 'send' },
+    );
   }
   await store.pass(1000);
   return broker;
@@ -47,7 +50,9 @@ describe.each([
       Math.min(DRAINED_BYTES_MAX, store.disk.capacityBytes - EXTENT_BYTES / 2),
     );
     expect(broker.stats().resourceAlarm).toBeUndefined();
-    expect(await broker.send([{ channel: QUEUE, body: Buffer.from('after') }])).toMatchObject([{ ok: true }]);
+    expect(
+      await broker.send([{ channel: QUEUE, body: Buffer.from('after') }], { form: 'send' }),
+    ).toMatchObject([{ ok: true }]);
     store.disk.losePower();
     expect(await drain(await store.start(), QUEUE)).toEqual(['after']);
   }
@@ -117,7 +122,7 @@ describe('a disk with enough space', () => {
   it('writes no checkpoints for a waiting message that spans several extents', async () => {
     const store = storeWith(0);
     const broker = await withBacklog(store, 0);
-    await broker.send([{ channel: QUEUE, body: Buffer.alloc(3 * EXTENT_BYTES) }]);
+    await broker.send([{ channel: QUEUE, body: Buffer.alloc(3 * EXTENT_BYTES) }], { form: 'send' });
     await store.pass(25_000);
     const { checkpoints } = broker.stats();
     await store.pass(25_000);
@@ -140,7 +145,7 @@ it('opens a checkpoint that was taken while an acknowledged early delivery was n
   });
   await store.pass(250);
   await Promise.all([
-    broker.send([{ channel: QUEUE, body: Buffer.from('early') }], { early: true }),
+    broker.send([{ channel: QUEUE, body: Buffer.from('early') }], { form: 'send', early: true }),
     broker.checkpoint(),
   ]);
   expect(bodies).toEqual(['early']);

@@ -17,9 +17,9 @@ describe('the log line of a start', () => {
     const before = await openBroker({ journal, clock, log: first });
     expect(first.lines).toEqual([]);
     await before.change([{ do: 'create-queue', channel, settings: {} }]);
-    await before.send([{ channel, body: Buffer.from('in the checkpoint') }]);
+    await before.send([{ channel, body: Buffer.from('in the checkpoint') }], { form: 'send' });
     await before.checkpoint();
-    await before.send([{ channel, body: Buffer.from('behind it') }]);
+    await before.send([{ channel, body: Buffer.from('behind it') }], { form: 'send' });
 
     const again = createMemoryJournal({ image: journal.image() });
     const [checkpoint, replay] = [again.checkpoint.bind(again), again.replay.bind(again)];
@@ -93,14 +93,14 @@ describe('messages dispatched before a crash', () => {
       // A message whose delay has ended gets a new sequence number, which is written but not synced. An in-memory queue
       // writes nothing.
       const policy = { delayMs: durable ? 100 : 0 };
-      await first.send([{ channel, body: Buffer.from('old'), policy }]);
+      await first.send([{ channel, body: Buffer.from('old'), policy }], { form: 'send' });
       clock.advance(100);
       const [old] = await first.receive(request);
       await nextTurn();
       const again = createMemoryJournal({ image: journal.crash() });
       const broker = await openBroker({ journal: again, clock, log: silentLog });
       await broker.change([{ do: 'create-queue', channel, settings: { durable }, ifMissing: true }]);
-      await broker.send([{ channel, body: Buffer.from('new') }]);
+      await broker.send([{ channel, body: Buffer.from('new') }], { form: 'send' });
       const delivered = await broker.receive(request);
       expect(delivered.map(({ message }) => Buffer.from(message.body).toString())).toContain('new');
       const { refused } = await broker.settle({ tokens: [old!], settlement: { kind: 'ack' } });
@@ -128,7 +128,7 @@ describe('the id of a removed message group', () => {
       { do: 'create-log', channel: log! },
     ]);
     broker.setFanOut(log!, [{ queue: second!, route: () => 'second.g.a' as ChannelName }]);
-    await broker.send([message('first.g.a')]);
+    await broker.send([message('first.g.a')], { form: 'send' });
     await broker.receive({ channel: first!, max: 1, waitMs: 0, dispatchMode });
     journal.faults.holdCommits = true;
     const deleted = durable ? broker.change([{ do: 'delete-queue', channel: second! }]) : undefined;
@@ -148,24 +148,24 @@ it('sequence numbers continue without a gap after a broker closed without a chec
   const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
   const message = { channel, body: Buffer.from('x') };
   const first = await openBroker({ journal, clock, log: silentLog, lastCheckpoint: () => false });
-  await first.send([message], { createMissing: true });
+  await first.send([message], { form: 'send', createMissing: true });
   await first.close();
   const next = await openBroker({
     journal: createMemoryJournal({ image: journal.image() }),
     clock,
     log: silentLog,
   });
-  expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
+  expect(await next.send([message], { form: 'send' })).toMatchObject([{ sequence: 2 }]);
 });
 
 it('sequence numbers continue without a gap for a follower, which does not read the last checkpoint', async () => {
   const [clock, journal] = [new ManualClock(1_800_000_000_000), createMemoryJournal({})];
   const message = { channel, body: Buffer.from('x') };
   const owner = await openBroker({ journal, clock, log: silentLog, leadership: { held: true } });
-  await owner.send([message], { createMissing: true });
+  await owner.send([message], { form: 'send', createMissing: true });
   await owner.close();
   const followed = createMemoryJournal({ image: journal.image() });
   vi.spyOn(followed, 'checkpoint').mockResolvedValue(undefined);
   const next = await openBroker({ journal: followed, clock, log: silentLog });
-  expect(await next.send([message])).toMatchObject([{ sequence: 2 }]);
+  expect(await next.send([message], { form: 'send' })).toMatchObject([{ sequence: 2 }]);
 });

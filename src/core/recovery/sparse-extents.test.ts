@@ -60,7 +60,8 @@ async function takeMost(broker: OpenBroker, left = 2): Promise<void> {
 async function passBy(broker: OpenBroker): Promise<void> {
   const channel = 'passing' as ChannelName;
   await broker.change([{ do: 'create-queue', channel, settings: {}, ifMissing: true }]);
-  for (let i = 0; i < 200; i++) await broker.send([{ channel, body: Buffer.alloc(BODY_BYTES, i) }]);
+  for (let i = 0; i < 200; i++)
+    await broker.send([{ channel, body: Buffer.alloc(BODY_BYTES, i) }], { form: 'send' });
   await broker.receive({ channel, max: 200, waitMs: 0, dispatchMode: { kind: 'auto' } });
 }
 
@@ -104,7 +105,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     for (let i = 0; i < 100; i++) {
       const copyOf = { channel: LOG, body: Buffer.alloc(BODY_BYTES, i) };
       const copies = QUEUES.map((channel) => ({ ...copyOf, channel, copyOf }));
-      const last = (await broker.send(copies, { createMissing: true })).at(-1);
+      const last = (await broker.send(copies, { form: 'send', createMissing: true })).at(-1);
       ids.push(last?.ok === true ? last.id : '');
     }
     if (how === 'replayed') broker = await open((journal = createMemoryJournal({ image: journal.image() })));
@@ -139,7 +140,7 @@ describe('an extent with bodies that many subscriptions share', () => {
     await takeMost(broker, 1);
     await passBy(broker);
     const channel = 'last' as ChannelName;
-    await broker.send([{ channel, body: Buffer.alloc(1) }], { createMissing: true });
+    await broker.send([{ channel, body: Buffer.alloc(1) }], { form: 'send', createMissing: true });
     const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
     const tokens = await broker.receive({ channel, max: 1, waitMs: 0, dispatchMode });
     const append = journal.append.bind(journal);
@@ -184,7 +185,8 @@ describe('extents without shared bodies', () => {
     const first = await open(before);
     const [channel] = QUEUES as [ChannelName];
     await first.change([{ do: 'create-queue', channel, settings: {} }]);
-    for (let i = 0; i < 200; i++) await first.send([{ channel, body: Buffer.alloc(BODY_BYTES, i) }]);
+    for (let i = 0; i < 200; i++)
+      await first.send([{ channel, body: Buffer.alloc(BODY_BYTES, i) }], { form: 'send' });
     await first.checkpoint();
     const looks = vi.spyOn(LiveExtents.prototype, 'unshare');
     const broker = await open(createMemoryJournal({ image: before.image() }));

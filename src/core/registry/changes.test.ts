@@ -93,7 +93,7 @@ describe('concurrent changes', () => {
     const settings = { subChannelMarks: ['.g.'] };
     await broker.change([{ do: 'create-queue', channel: on('family'), settings }]);
     await broker.change([{ do: 'set-alias', alias: on('other'), channel: on('family') }]);
-    await broker.send([{ channel: on('family.g.one'), body: Buffer.from('m') }]);
+    await broker.send([{ channel: on('family.g.one'), body: Buffer.from('m') }], { form: 'send' });
     // One at a time: the message group is deleted with its queue before it is created as a queue of its own.
     const outcomes = await Promise.allSettled([
       broker.change([{ do: 'delete-queue', channel: on('other') }]),
@@ -108,7 +108,7 @@ describe('concurrent changes', () => {
     const { broker, journal, faults } = await open();
     await broker.change([{ do: 'create-queue', channel: on('q') }]);
     faults.holdCommits = true;
-    const sent = broker.send([{ channel: on('q'), body: Buffer.from('m') }]);
+    const sent = broker.send([{ channel: on('q'), body: Buffer.from('m') }], { form: 'send' });
     const deleted = broker.change([{ do: 'delete-queue', channel: on('q'), ifEmpty: true }]);
     await expect(deleted).rejects.toMatchObject({ kind: 'precondition' });
     faults.holdCommits = false;
@@ -158,7 +158,7 @@ describe('concurrent changes', () => {
     const [from, to] = [on('from'), on('to')];
     const deadLetter = { target: { channel: to }, reasons: ['rejected'] } as const;
     await broker.change([{ do: 'create-queue', channel: from, settings: { durable: false, deadLetter } }]);
-    await broker.send([{ channel: from, body: Buffer.from('letter') }]);
+    await broker.send([{ channel: from, body: Buffer.from('letter') }], { form: 'send' });
     const dispatchMode = { kind: 'lease', leaseMs: 0 } as const;
     const tokens = await broker.receive({ channel: from, max: 1, waitMs: 0, dispatchMode });
     faults.holdCommits = true;
@@ -216,7 +216,7 @@ it('deletes a queue with ifLastSequence only if no message has been sent since',
   await broker.change([{ do: 'create-queue', channel }]);
   const remove = (ifLastSequence: number) => broker.change([{ do: 'delete-queue', channel, ifLastSequence }]);
   const { lastSequence } = broker.queueStats(channel)!;
-  const sent = broker.send([{ channel, body: Buffer.from('m') }]);
+  const sent = broker.send([{ channel, body: Buffer.from('m') }], { form: 'send' });
   await expect(remove(lastSequence)).rejects.toMatchObject({ kind: 'precondition' });
   await sent;
   await remove(broker.queueStats(channel)!.lastSequence);

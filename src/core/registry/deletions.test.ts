@@ -11,7 +11,7 @@ import type { DeadLetterSettings, Delivery } from '../queue-types.ts';
 const SOURCE = channelName('source');
 const TARGET = channelName('target');
 const ALIAS = channelName('alias');
-const TRANSFER = { positions: [], reports: [] };
+const TRANSFER = { form: 'queue-transfer', allOrNothing: true, mayDrop: [] } as const;
 
 const copyFor = (channel: ChannelName) => [{ channel, body: Buffer.from('m') }];
 const requeue = (broker: OpenBroker, held: Delivery) =>
@@ -26,15 +26,15 @@ interface Way {
 /** Every way in which the core removes a message and stores it in another channel. */
 const WAYS: Record<string, Way> = {
   'a transfer': {
-    run: (broker, held, to) =>
-      broker.send(copyFor(to), { acks: [held], allOrNothing: true, transfer: TRANSFER }),
+    run: (broker, held, to) => broker.send(copyFor(to), { ...TRANSFER, acks: [held] }),
   },
   'a transfer to a log': {
     toLog: true,
-    run: (broker, held, to) => broker.send([], { acks: [held], append: copyFor(to), transfer: TRANSFER }),
+    run: (broker, held, to) => broker.send([], { ...TRANSFER, acks: [held], append: copyFor(to) }),
   },
   'a send with an acknowledgement': {
-    run: (broker, held, to) => broker.send(copyFor(to), { acks: [held], allOrNothing: true }),
+    run: (broker, held, to) =>
+      broker.send(copyFor(to), { form: 'move', allOrNothing: true, onlyAsLeader: false, acks: [held] }),
   },
   'a commit': {
     run: (broker, token, to) =>
@@ -93,7 +93,7 @@ describe.each(Object.entries(WAYS))('%s, whose target is being deleted', (_, { t
           : { do: 'create-queue', channel: TARGET, settings: { subChannelMarks: ['/'] } },
       ]);
       await broker.change([{ do: 'set-alias', alias: ALIAS, channel: TARGET }]);
-      await broker.send(copyFor(SOURCE));
+      await broker.send(copyFor(SOURCE), { form: 'send' });
       const dispatchMode = { kind: 'lease', leaseMs: 60_000 } as const;
       const [held] = await broker.receive({ channel: SOURCE, max: 1, waitMs: 0, dispatchMode });
       await broker.flush();

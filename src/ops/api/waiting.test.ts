@@ -79,7 +79,7 @@ const WAITS = {
         .inject({ method: 'POST', url: '/api/v1/queues/q/receive', headers, payload: { waitMs: 20_000 } })
         .then((answer) => answer),
     waits: () => waiters() === 1,
-    send: () => broker.send([{ channel: QUEUE, body: text('x') }]),
+    send: () => broker.send([{ channel: QUEUE, body: text('x') }], { form: 'send' }),
     found: { messages: [expect.objectContaining({ body: 'x' })] },
   },
   'for events of a log': {

@@ -39,7 +39,7 @@ describe("a cluster's backup", () => {
     await nextTurn();
     const order: string[] = [];
     const sent = broker
-      .send([{ channel: channelName('q'), body: Buffer.from('x') }], { createMissing: true })
+      .send([{ channel: channelName('q'), body: Buffer.from('x') }], { form: 'send', createMissing: true })
       .then(() => order.push('confirmed'));
     await nextTurn();
     order.push('last snapshot');

@@ -20,9 +20,9 @@ async function orderedQueue(groups: number, held: number) {
     channel: channelName(`orders.g.${i}`),
     body: Buffer.from('x'),
   }));
-  await broker.send(messages);
+  await broker.send(messages, { form: 'send' });
   await broker.receive({ channel, max: held, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 1000 } });
-  await broker.send(messages);
+  await broker.send(messages, { form: 'send' });
   return broker;
 }
 

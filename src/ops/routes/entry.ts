@@ -5,7 +5,7 @@ import type { OutgoingMessage } from '../../core/message.ts';
 import type { SendOutcome } from '../../core/queue-types.ts';
 import type { RouteBatch } from './endpoints.ts';
 import type { Step } from './planner.ts';
-import { move, requireStored } from '../../connectors/kit/delivery/move.ts';
+import { requireStored } from '../../connectors/kit/delivery/move.ts';
 
 /** An entry takes no further message once it has this much. */
 const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;
@@ -66,18 +66,12 @@ export class Entry {
     const last = parts.pop() ?? [];
     const outcomes: (readonly SendOutcome[])[] = [];
     for (const part of parts)
-      outcomes.push(checked(await broker.send(part, { createMissing, allOrNothing })));
+      outcomes.push(checked(await broker.send(part, { form: 'send', createMissing, allOrNothing })));
     const results = this.steps.map(({ result }) => result);
     const rest = await batch.finish(results, (source) =>
-      move(broker, {
-        ...source,
-        sends: last,
-        appends: this.#appends,
-        createMissing,
-        whenFull: 'wait',
-        mayDrop,
-        whenRefused: allOrNothing ? 'keep' : 'skip',
-      }).then(checked),
+      broker
+        .send(last, { ...source, append: this.#appends, createMissing, mayDrop, allOrNothing })
+        .then(checked),
     );
     return outcomes.flat().concat(rest);
   }

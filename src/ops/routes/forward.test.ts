@@ -14,7 +14,10 @@ it('gives up on a message that the core finds too large, however the error is wo
     log: silentLog,
     limits: { messageBytesMax: 100 },
   });
-  const sent = broker.send([{ channel: channelName('q'), body: Buffer.alloc(200) }], { createMissing: true });
+  const sent = broker.send([{ channel: channelName('q'), body: Buffer.alloc(200) }], {
+    form: 'send',
+    createMissing: true,
+  });
   const { kind, errorCode } = BrokerError.from(await sent.catch((caught: unknown) => caught));
   await broker.close();
   expect(isPermanent(new BrokerError(kind, 'Reworded', { errorCode }))).toBe(true);

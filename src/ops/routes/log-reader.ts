@@ -149,7 +149,7 @@ export class LogReader implements RouteSource {
     });
     const durable = positionName(this.#record);
     const positions = Array.from(ranges, ([{ log }, range]) => ({ channel: log, durable, ...range }));
-    const outcomes = await store({ positions }).catch((error: unknown) => {
+    const outcomes = await store({ form: 'log-transfer', positions }).catch((error: unknown) => {
       // An earlier attempt was stored after all, or the log is gone.
       const { kind } = BrokerError.from(error);
       if (kind === 'lease-lost' || kind === 'not-found')

@@ -102,7 +102,7 @@ export class QueueReader implements RouteSource {
         report: copyId ? { ...report, copyIds: { [sequence]: copyId } } : report,
       };
     });
-    const outcomes = await store({ deliveries });
+    const outcomes = await store({ form: 'queue-transfer', acks: deliveries });
     this.#held = this.#held.slice(results.length);
     return outcomes;
   }

@@ -29,7 +29,11 @@ async function queue(
     events,
     detach,
     administrator,
-    send: (to: string, ...ids: string[]) => broker.send(ids.map((id) => message(to, id, { id }))),
+    send: (to: string, ...ids: string[]) =>
+      broker.send(
+        ids.map((id) => message(to, id, { id })),
+        { form: 'send' },
+      ),
     receive: (more: Partial<ReceiveRequest> = {}) =>
       broker.receive({
         ...who,
@@ -132,7 +136,7 @@ describe('why a message waits', () => {
   it('tells a delay from a back-off, which also blocks the group', async () => {
     const q = await queue(GROUPS);
     await q.send('q.g.a', 'first', 'second');
-    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 60_000 } })]);
+    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 60_000 } })], { form: 'send' });
     await q.broker.settle({
       tokens: await q.receive(),
       settlement: { kind: 'nack', cause: 'failed', to: 'origin', delayMs: 5000 },
@@ -249,7 +253,7 @@ describe('a waiting message counts as stuck', () => {
   it('after 30 seconds without a consumer, which begin again when one leaves or its delay ends', async () => {
     const q = await queue();
     await q.send('q', 'a');
-    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 20_000 } })]);
+    await q.broker.send([message('q', '', { id: 'late', policy: { delayMs: 20_000 } })], { form: 'send' });
     q.p.clock.advance(29_000);
     expect(await q.why('a')).toMatchObject({ code: 'no-consumer', isStuck: false });
     q.p.clock.advance(1000);

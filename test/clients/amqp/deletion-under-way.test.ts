@@ -12,7 +12,9 @@ let channel: ConfirmChannel;
 const channelOf = (queue: string) => `amqp.default.${queue}` as ChannelName;
 const readyIn = (queue: string) => server.broker.queueStats(channelOf(queue))?.ready;
 const send = (queue: string) =>
-  server.broker.send([{ channel: channelOf(queue), body: Buffer.from('m') }]).catch(() => undefined);
+  server.broker
+    .send([{ channel: channelOf(queue), body: Buffer.from('m') }], { form: 'send' })
+    .catch(() => undefined);
 
 function releaseCommits(): void {
   server.faults.holdCommits = false;

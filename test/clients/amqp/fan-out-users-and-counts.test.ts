@@ -78,9 +78,10 @@ describe('dead letters that another protocol published', () => {
     const args = { 'x-dead-letter-exchange': '', 'x-dead-letter-routing-key': 'dead' };
     await raw.declare('work', { durable: true, arguments: table(args) });
     const tags = new Map([['color', 'red']]);
-    await server.broker.send([
-      { channel: channel('work'), body: Buffer.from('hi'), id: 'n-1', metadata: 'mine', tags },
-    ]);
+    await server.broker.send(
+      [{ channel: channel('work'), body: Buffer.from('hi'), id: 'n-1', metadata: 'mine', tags }],
+      { form: 'send' },
+    );
     await until(raw, 'work', false);
     raw.send(1, 'basic.reject', { deliveryTag: 1, requeue: false });
     const dead = await until(raw, 'dead', false);

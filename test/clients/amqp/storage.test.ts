@@ -117,29 +117,32 @@ describe('seen from other protocols', () => {
     await raw.declare('foreign', { durable: true });
     const to = channel('amqp.default.foreign');
     const body = Buffer.from('hi');
-    await server.broker.send([
-      {
-        channel: to,
-        body,
-        id: 'n-1',
-        metadata: 'native-metadata',
-        tags: new Map([
-          ['amqp.content-type', 'text/plain'],
-          ['color', 'red'],
-          ['amqp.priority', 'nine'],
-        ]),
-      },
-      { channel: to, body, id: 'n-2', metadata: '{"amqp_headers":{"n":7,"deep":{"t":true}}}' },
-      {
-        channel: to,
-        body,
-        id: 'n-3',
-        tags: new Map([
-          ['large', 'x'.repeat(200_000)],
-          ['small', 'y'],
-        ]),
-      },
-    ]);
+    await server.broker.send(
+      [
+        {
+          channel: to,
+          body,
+          id: 'n-1',
+          metadata: 'native-metadata',
+          tags: new Map([
+            ['amqp.content-type', 'text/plain'],
+            ['color', 'red'],
+            ['amqp.priority', 'nine'],
+          ]),
+        },
+        { channel: to, body, id: 'n-2', metadata: '{"amqp_headers":{"n":7,"deep":{"t":true}}}' },
+        {
+          channel: to,
+          body,
+          id: 'n-3',
+          tags: new Map([
+            ['large', 'x'.repeat(200_000)],
+            ['small', 'y'],
+          ]),
+        },
+      ],
+      { form: 'send' },
+    );
     expect(await raw.get('foreign')).toBe(
       'get-ok #1 /foreign +2 "hi" {contentType=text/plain, headers=[amqp.priority:S"nine", color:S"red", x-kubemq-metadata:S"native-metadata"], messageId=n-1}',
     );
@@ -161,7 +164,7 @@ describe('seen from other protocols', () => {
     ]);
     const raw = await RawAmqp.open(server.port);
     expect(await raw.declare('orders', { durable: true })).toBe('queue.declare-ok orders 0 0');
-    await server.broker.send([{ channel: sqs, body: Buffer.from('from sqs') }]);
+    await server.broker.send([{ channel: sqs, body: Buffer.from('from sqs') }], { form: 'send' });
     expect(await raw.get('orders')).toContain('"from sqs"');
     raw.publish('orders', 'from amqp');
     await raw.call(1, 'queue.delete', {

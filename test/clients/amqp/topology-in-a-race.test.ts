@@ -301,6 +301,7 @@ describe('a message for a queue that is being deleted with if-empty', () => {
     server.faults.holdCommits = true;
     // The deletion of a queue in memory writes nothing, but waits for earlier entries.
     void server.broker.send([{ channel: channelName('earlier'), body: Buffer.from('m') }], {
+      form: 'send',
       createMissing: true,
     });
     const args = { ticket: 0, queue, ifUnused: false, ifEmpty: true, nowait: false };

@@ -76,7 +76,7 @@ it('releases a message whose queue is deleted before it is stored', async () => 
       ifEmpty: true,
       nowait: false,
     });
-    return this.send(...args);
+    return this.send(...args, { form: 'send' });
   });
   expect(await sender.send('m')).toMatchObject({ kind: 'released' });
   await raw.close();

@@ -139,7 +139,7 @@ describe(PATH, () => {
     await start();
     const url = await queues.create();
     const message = { channel: server.broker.queues('sqs.')[0]!, body: Buffer.alloc(1024 * 1024, 'x') };
-    for (let i = 0; i < 18; i++) await server.broker.send([message]);
+    for (let i = 0; i < 18; i++) await server.broker.send([message], { form: 'send' });
     expect((await list(url)).length).toBe(16);
   });
 

@@ -15,7 +15,7 @@ beforeAll(async () => {
 afterAll(() => server.stop());
 
 const native = (channel: string, body: string | Uint8Array, more: Partial<OutgoingMessage> = {}) =>
-  server.broker.send([{ channel: channelName(channel), body: Buffer.from(body), ...more }]);
+  server.broker.send([{ channel: channelName(channel), body: Buffer.from(body), ...more }], { form: 'send' });
 
 async function take(channel: string) {
   const [delivery] = await server.broker.receive({

@@ -40,7 +40,7 @@ it("delivers what a disabled connector's topics were sent", async () => {
       for (const [name] of CASES) {
         const message = { channel: channelName(name), body: Buffer.from('hello') };
         await (broker.logStats(message.channel) === undefined
-          ? broker.send([message])
+          ? broker.send([message], { form: 'send' })
           : broker.append([message]));
       }
     },

@@ -36,7 +36,7 @@ describe.each(['disk', 'memory'] as const)('during a %s alarm', (alarm) => {
     const { broker } = server();
     await broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
     if (alarm === 'disk') faults.lowSpace = true;
-    else await broker.send([{ channel: BALLAST, body: Buffer.alloc(LIMIT_BYTES) }]);
+    else await broker.send([{ channel: BALLAST, body: Buffer.alloc(LIMIT_BYTES) }], { form: 'send' });
   }
 
   afterEach(async () => {

@@ -17,7 +17,9 @@ it('a move that a crash interrupts does not use up the last delivery of a messag
   await api.create('native-queue', { name: channel });
   await api.create('pubsub-topic', { name: 'topic' });
   await api.create('pubsub-subscription', { name: 'all', topic: 'topic' });
-  await running.broker.send([{ channel, body: Buffer.from('x'), policy: { maxReceiveCount: 1 } }]);
+  await running.broker.send([{ channel, body: Buffer.from('x'), policy: { maxReceiveCount: 1 } }], {
+    form: 'send',
+  });
 
   faults.holdCommits = true;
   const appends = vi.spyOn(journal, 'append');

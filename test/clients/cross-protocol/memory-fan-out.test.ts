@@ -71,15 +71,18 @@ it.each(['mqtt', 'amqp', 'gcp'] as const)(
       { do: 'create-queue', channel: other, settings: {} },
     ]);
     const { parts } = (await (await fetch(`${urlOf(server, 'api')}/api/v1/memory`)).json()) as Json<'Memory'>;
-    await broker.send([
-      { channel: ballast, body: Buffer.alloc(LIMIT_BYTES - parts[0]!.usedBytes - MIB / 2) },
-    ]);
+    await broker.send(
+      [{ channel: ballast, body: Buffer.alloc(LIMIT_BYTES - parts[0]!.usedBytes - MIB / 2) }],
+      { form: 'send' },
+    );
 
     let taken = 0;
     while (taken < PUBLISHES_MAX && (await publish())) taken++;
     expect(taken).toBeGreaterThan(0);
     expect(taken).toBeLessThan(PUBLISHES_MAX);
     expect(broker.resourceAlarms()).toEqual([]);
-    expect(await broker.send([{ channel: other, body: Buffer.from('m') }])).toMatchObject([{ ok: true }]);
+    expect(await broker.send([{ channel: other, body: Buffer.from('m') }], { form: 'send' })).toMatchObject([
+      { ok: true },
+    ]);
   },
 );

@@ -58,7 +58,7 @@ describe('a route whose durable target holds too much of the memory', () => {
 
     await broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
     const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
-    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }], { form: 'send' });
     await feed(10);
     await expect.poll(async () => (await report(server)).actions[0]?.name).toBe(holder);
     expect([arrived(), broker.resourceAlarms()]).toEqual([1000, []]);
@@ -76,13 +76,16 @@ describe('a route whose durable target holds too much of the memory', () => {
     });
     const { broker } = server;
     const target = channelName('sqs.fed');
-    await broker.send(Array.from({ length: 1000 }, () => ({ channel: target, body: Buffer.from('m') })));
+    await broker.send(
+      Array.from({ length: 1000 }, () => ({ channel: target, body: Buffer.from('m') })),
+      { form: 'send' },
+    );
     const channel = await openChannel(server);
     channel.sendToQueue('feed', Buffer.alloc(200_000, 'm'));
     await channel.waitForConfirms();
     await broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
     const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
-    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+    await broker.send([{ channel: BALLAST, body: Buffer.alloc(freeBytes - MIB / 4) }], { form: 'send' });
 
     const route = { name: 'r', from: 'amqp.default.feed', to: 'sqs.fed' };
     await callHttp(server.address('api').port, 'POST', '/api/v1/resources/route', route);
@@ -112,7 +115,7 @@ it('starts during a memory alarm with all that its configuration declares', asyn
   const first = await startServer({ connectors: ['native'], alone: true, folder: folder.path });
   const backlog = channelName('backlog');
   const messages = Array.from({ length: 1000 }, () => ({ channel: backlog, body: Buffer.from('m') }));
-  for (let i = 0; i < 4; i++) await first.broker.send(messages, { createMissing: true });
+  for (let i = 0; i < 4; i++) await first.broker.send(messages, { form: 'send', createMissing: true });
   await first.stop();
 
   onTestFinished(() => folder.remove());
@@ -163,7 +166,9 @@ describe('a persistent MQTT session that holds too much of the memory', () => {
     const ballast = channelName('ballast');
     await server.broker.change([{ do: 'create-queue', channel: ballast, settings: { durable: false } }]);
     const freeBytes = LIMIT_BYTES - ((await report(server)).parts[0]?.usedBytes ?? 0);
-    await server.broker.send([{ channel: ballast, body: Buffer.alloc(freeBytes - MIB / 4) }]);
+    await server.broker.send([{ channel: ballast, body: Buffer.alloc(freeBytes - MIB / 4) }], {
+      form: 'send',
+    });
     return { server, subscriber, publish, present };
   }
 

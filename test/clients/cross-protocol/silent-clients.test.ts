@@ -80,7 +80,7 @@ describe('a consumer that falls silent', () => {
     const { clock, server, port } = rig;
     const channel = channelName(queue);
     const counts = () => server.broker.queueStats(channel);
-    await server.broker.send([{ channel, body: Buffer.from('a') }], { createMissing: true });
+    await server.broker.send([{ channel, body: Buffer.from('a') }], { form: 'send', createMissing: true });
     await take(rig);
     clock.advance((SILENCE_SECONDS - 1) * 1000);
     // The answer shows that the broker has had time to close the connection.

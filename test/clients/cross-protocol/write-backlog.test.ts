@@ -9,7 +9,10 @@ it.each([5, 20])('takes small sends, and no large ones, while %i MiB wait for th
   const journal = createMemoryJournal();
   const server = await startServer({ connectors: ['native'], journal, limits: { backlogBytesMax: 8 * MIB } });
   const send = (bytes: number) =>
-    server.broker.send([{ channel: channelName('q'), body: Buffer.alloc(bytes) }], { createMissing: true });
+    server.broker.send([{ channel: channelName('q'), body: Buffer.alloc(bytes) }], {
+      form: 'send',
+      createMissing: true,
+    });
   await send(1);
   journal.faults.holdCommits = true;
   const taken = [send(waiting * MIB), send(100)];

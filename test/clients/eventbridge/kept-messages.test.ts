@@ -63,6 +63,7 @@ async function start({
     },
     send: (channel: string, body: string | Buffer) =>
       broker.send([{ channel: channelName(channel), id: 'sent', body: Buffer.from(body) }], {
+        form: 'send',
         createMissing: true,
       }),
   };

@@ -373,7 +373,9 @@ describe('other protocols', () => {
     ]);
     await pair('aliased', { enableMessageOrdering: true });
     await publish('aliased', [{ data: Buffer.from('from Pub/Sub'), orderingKey: 'k' }]);
-    await broker.send([{ channel: real, body: Buffer.from('from elsewhere'), tags: new Map([['h', '1']]) }]);
+    await broker.send([{ channel: real, body: Buffer.from('from elsewhere'), tags: new Map([['h', '1']]) }], {
+      form: 'send',
+    });
     const received = await pull('aliased');
     expect(received.map(({ message }) => String(message?.data))).toEqual(['from Pub/Sub', 'from elsewhere']);
     expect(received[1]?.message?.attributes).toEqual({ h: '1' });

@@ -185,7 +185,10 @@ describe('a Kafka topic and KubeMQ clients', () => {
   it("reports a stored queue with the topic's name as a stray queue, which stays readable", async () => {
     await api.topic('strayed');
     const channel = channelName('kafka.strayed');
-    await server().broker.send([{ channel, body: Buffer.from('old') }], { createMissing: true });
+    await server().broker.send([{ channel, body: Buffer.from('old') }], {
+      form: 'send',
+      createMissing: true,
+    });
     expect(await api.get('stray-queue', channel)).toMatchObject({
       stats: { ready: 1 },
       problems: [{ code: 'stray' }],

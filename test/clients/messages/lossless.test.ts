@@ -203,7 +203,7 @@ describe('an SQS message', () => {
       ['sqs_attr_m', 'Number|2'],
       ['not valid', 'x'],
     ]);
-    await o.running.broker.send([{ channel: channelName('sqs.d'), body: BINARY, tags }]);
+    await o.running.broker.send([{ channel: channelName('sqs.d'), body: BINARY, tags }], { form: 'send' });
     await redrive('sqs.d', '--to sqs.d-2 --set n=5');
     const [peeked] = await o.running.broker.peek(channelName('sqs.d-2'), 1);
     expect(peeked?.message.tags).toEqual(new Map([...tags, ['sqs_attr_n', 'Number|5']]));

@@ -64,7 +64,7 @@ describe('browsing and searching', () => {
     const send = (all: string[]) =>
       o.running.broker.send(
         all.map((body) => ({ channel: channelName('deep'), body: Buffer.from(body) })),
-        { createMissing: true },
+        { form: 'send', createMissing: true },
       );
     await send([...Array.from({ length: 2500 }, () => '{"order":{"id":1234567890123456788}}'), BIG]);
     const filter = { fields: { 'order.id': '1234567890123456789' } };
@@ -370,6 +370,7 @@ describe('dead letters', () => {
     const channel = channelName('native');
     const policy = { maxReceiveCount: 1, maxReceiveQueue: channelName('native-dlq') };
     await broker.send([{ channel, body: Buffer.from('a'), tags: new Map([['t', '1']]), policy }], {
+      form: 'send',
       createMissing: true,
     });
     for (const body of ['a', 'b']) {

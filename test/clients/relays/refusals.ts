@@ -48,7 +48,7 @@ const BALLAST = channelName('amqp.default.target-ballast');
 
 async function storeBallast({ server }: Stage, bytes: number): Promise<void> {
   await server.broker.change([{ do: 'create-queue', channel: BALLAST, settings: { durable: false } }]);
-  await server.broker.send([{ channel: BALLAST, body: Buffer.alloc(bytes) }]);
+  await server.broker.send([{ channel: BALLAST, body: Buffer.alloc(bytes) }], { form: 'send' });
 }
 
 function failWrite(error: BrokerError): Pick<Refusal, 'begin' | 'end' | 'expected'> {

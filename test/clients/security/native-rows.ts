@@ -10,7 +10,7 @@ export function nativeRows(
   const withQueue = async (): Promise<void> => {
     const channel = as('q');
     await server().running.broker.change([{ do: 'create-queue', channel, ifMissing: true }]);
-    await server().running.broker.send([{ channel, body: Buffer.from('x') }]);
+    await server().running.broker.send([{ channel, body: Buffer.from('x') }], { form: 'send' });
   };
   const message = { ClientID: 'somebody', Channel: 'q', Body: body };
   const redirected = { ...message, Policy: { MaxReceiveCount: 1, MaxReceiveQueue: 'dead' } };

@@ -207,6 +207,7 @@ it('keeps a declared shovel whose address is refused, and runs one between local
   );
   await running.broker.send(
     channels.slice(0, 2).map((channel) => ({ channel, id: channel, body: Buffer.from('m') })),
+    { form: 'send' },
   );
   await expect.poll(() => channels.map((one) => running.broker.queueStats(one)?.ready)).toEqual([1, 0, 1]);
   const headers = { authorization: `Basic ${btoa('guest:guest')}` };

@@ -27,7 +27,7 @@ async function prepare(): Promise<void> {
   const { broker } = server().running;
   for (const channel of ['q', 'to'].map(as)) await change({ do: 'create-queue', channel, ifMissing: true });
   await change({ do: 'create-log', channel: as('l'), ifMissing: true });
-  await broker.send([{ channel: as('q'), body: Buffer.from('x') }]);
+  await broker.send([{ channel: as('q'), body: Buffer.from('x') }], { form: 'send' });
   for (const { alias } of broker.aliases()) await change({ do: 'remove-alias', alias });
 }
 

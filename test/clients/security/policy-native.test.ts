@@ -44,7 +44,7 @@ const removeQueue = (name: string) => change({ do: 'delete-queue', channel: as(n
 async function withMessage(name: string): Promise<void> {
   await removeQueue(name);
   await makeQueue(name);
-  await server().running.broker.send([{ channel: as(name), body: Buffer.from('x') }]);
+  await server().running.broker.send([{ channel: as(name), body: Buffer.from('x') }], { form: 'send' });
 }
 
 const EVENT = { Body: Buffer.from('x') };

@@ -75,7 +75,7 @@ async function holding(): Promise<void> {
   const { broker } = server().running;
   for (const name of ['held', 'missing']) await broker.change([{ do: 'delete-queue', channel: as(name) }]);
   await broker.change([{ do: 'create-queue', channel: as('held') }]);
-  await broker.send([{ channel: as('held'), body: Buffer.from('x') }]);
+  await broker.send([{ channel: as('held'), body: Buffer.from('x') }], { form: 'send' });
   held = await open('/queue/stream');
   const received = { StreamRequestTypeData: 1, Channel: 'held', WaitTimeSeconds: 1 };
   const answer = (await say(held, received)) as {

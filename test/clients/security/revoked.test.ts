@@ -232,7 +232,9 @@ describe('what a client holds when its right goes', () => {
       delayed: true,
       inFlight: true,
     });
-    await server().running.broker.send([{ channel: name('native.orders-held'), body: Buffer.from('x') }]);
+    await server().running.broker.send([{ channel: name('native.orders-held'), body: Buffer.from('x') }], {
+      form: 'send',
+    });
   };
 
   it('goes back to its queue with the stream of a downstream', async () => {

@@ -52,7 +52,7 @@ async function send(running: RunningBroker, path: string, delayMs = 0): Promise<
     body: Buffer.from('hello'),
     policy: { delayMs },
   };
-  expect(await running.broker.send([message])).toMatchObject([{ ok: true }]);
+  expect(await running.broker.send([message], { form: 'send' })).toMatchObject([{ ok: true }]);
 }
 
 describe('the management API', () => {

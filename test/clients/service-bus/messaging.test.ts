@@ -295,7 +295,10 @@ describe('a queue', () => {
   it('delivers a message of another protocol', async () => {
     const { name, receiver } = await setUp();
     const channel = `servicebus.${name.toLowerCase()}` as ChannelName;
-    await server().broker.send([{ channel, id: 'f', body: Buffer.from('"x"'), tags: new Map([['k', 'v']]) }]);
+    await server().broker.send(
+      [{ channel, id: 'f', body: Buffer.from('"x"'), tags: new Map([['k', 'v']]) }],
+      { form: 'send' },
+    );
     await receiver.abandonMessage(await next(receiver), { n: 1 });
     expect(await next(receiver)).toMatchObject({
       messageId: 'f',

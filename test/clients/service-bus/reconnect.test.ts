@@ -17,6 +17,6 @@ it('lets a subscriber resume after its connection was closed as silent', async (
   await expect.poll(waiters).toBe(1);
   for (let i = 0; i < 6; i++) clock.advance(30_000);
   expect(waiters()).toBe(0);
-  await running.broker.send([{ channel, body: Buffer.from('7') }]);
+  await running.broker.send([{ channel, body: Buffer.from('7') }], { form: 'send' });
   await expect.poll(() => received, { timeout: 20_000 }).toEqual([7]);
 });

@@ -185,7 +185,7 @@ describe('links', () => {
     const { name, peer } = await setUp({ lockDuration: 'PT5M' });
     const message = { channel: `servicebus.${name.toLowerCase()}` as ChannelName, body: Buffer.alloc(0) };
     for (const count of [10_000, 10_000, 10_000, 10_000, 10_000, 1])
-      await server().broker.send(Array(count).fill(message));
+      await server().broker.send(Array(count).fill(message), { form: 'send' });
     const receiver = await peer.receiver(name);
     const forgotten = new Promise<number>((resolve) => {
       peer.wire.onFrame = (frame) => {

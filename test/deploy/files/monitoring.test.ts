@@ -149,7 +149,7 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     onTestFinished(() => cluster.stop(0));
     const names = ['a', 'b', 'c', 'd', 'e', 'f'];
     const messages = names.map((name) => ({ channel: channelName(name), body: Buffer.from('x') }));
-    await cluster.leader.broker.send(messages, { createMissing: true });
+    await cluster.leader.broker.send(messages, { form: 'send', createMissing: true });
 
     let texts: string[] = [];
     const queuesWithAge = async (): Promise<string[]> => {

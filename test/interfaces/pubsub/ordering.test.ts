@@ -196,7 +196,9 @@ describe('StreamingPull with an ordering key', () => {
 
 describe("a message that another protocol sends to an ordering key's channel", () => {
   const send = (suffix: string, tags = new Map<string, string>()) =>
-    world.broker.send([{ channel: channelName(`gcp.sub.sub${suffix}`), body: Buffer.from('x'), tags }]);
+    world.broker.send([{ channel: channelName(`gcp.sub.sub${suffix}`), body: Buffer.from('x'), tags }], {
+      form: 'send',
+    });
 
   it.each([
     ['.k.plain', 'plain'],

@@ -178,7 +178,7 @@ describe('snapshots', () => {
           origin: { protocol: GCP_PROTOCOL, bytes },
         };
       });
-      await world.broker.send(messages);
+      await world.broker.send(messages, { form: 'send' });
     }
 
     it('restore those that were unacknowledged, once, also after a restart', async () => {

@@ -28,7 +28,7 @@ describe.skipIf(process.platform !== 'linux')("a command's real output", () => {
       channel: channelName(queue),
       body: Buffer.alloc(bytes, 'x'),
     }));
-    await server().broker.send(messages, { createMissing: true });
+    await server().broker.send(messages, { form: 'send', createMissing: true });
   };
   const ready = (queue: string) => server().broker.queueStats(channelName(queue))?.ready;
 

@@ -40,7 +40,7 @@ describe.skipIf(program('strace') === undefined)('a power cut', () => {
       channel: channelName('jobs'),
       body: Buffer.from(body),
     }));
-    await server().broker.send(messages, { createMissing: true });
+    await server().broker.send(messages, { form: 'send', createMissing: true });
   });
 
   /** The successful system calls of a shell command, in the order in which they ended. */

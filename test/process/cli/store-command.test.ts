@@ -46,6 +46,7 @@ describe('polymq store', () => {
       const server = await startServer({ connectors: [], folder: folder.path });
       for (let i = 0; i < 50; i++) {
         await server.broker.send([{ channel: queue, body: Buffer.alloc(200, 65 + (i % 26)) }], {
+          form: 'send',
           createMissing: true,
         });
       }

@@ -23,7 +23,10 @@ describe('the command line with topics and other resources of the connectors', (
   const queueStats = (name: string) => server().broker.queueStats(channelName(name));
   /** Creates a queue as a send of the native API does, without regard to topics. */
   const stray = (name: string, body: string) =>
-    server().broker.send([{ channel: channelName(name), body: Buffer.from(body) }], { createMissing: true });
+    server().broker.send([{ channel: channelName(name), body: Buffer.from(body) }], {
+      form: 'send',
+      createMissing: true,
+    });
   async function declareAmqp(name: string, options: object): Promise<void> {
     const connection = await connect(`amqp://127.0.0.1:${server().address('amqp').port}`);
     await (await connection.createChannel()).assertQueue(name, options);

@@ -46,7 +46,7 @@ describe('a route loses nothing', () => {
 
   async function route(to: string, bodies = BODIES): Promise<void> {
     const messages = bodies.map((body) => ({ channel: channelName('in'), body: Buffer.from(body) }));
-    await broker().broker.send(messages, { createMissing: true });
+    await broker().broker.send(messages, { form: 'send', createMissing: true });
     await create(['route', { name: 'r', from: 'in', to, ...(to.startsWith('amqp.') && { key: 't' }) }]);
   }
 

@@ -110,7 +110,10 @@ describe('a route that exists before its source', () => {
   it('notices a queue and a log that their first message creates', async () => {
     for (const from of ['queue', 'log']) await api().create('route', { from, to: 'out' });
     const body = Buffer.from('m');
-    await broker().broker.send([{ channel: channelName('queue'), body }], { createMissing: true });
+    await broker().broker.send([{ channel: channelName('queue'), body }], {
+      form: 'send',
+      createMissing: true,
+    });
     await broker().broker.append([{ channel: channelName('log'), body }], { createMissing: true });
     await poll(() => ready('out')).toBe(2);
   });

@@ -174,7 +174,9 @@ describe('nothing vanishes on a route', () => {
   it('whose sender has a name that looks like its bookkeeping', async () => {
     await chain(['in', 'out']);
     const clientId = 'a\0note\0{"hops":99}';
-    await broker.broker.send([{ channel: channelName('in'), body: Buffer.from('x'), clientId }]);
+    await broker.broker.send([{ channel: channelName('in'), body: Buffer.from('x'), clientId }], {
+      form: 'send',
+    });
     await poll(() => bodies('out')).toEqual(['x']);
   });
 
@@ -434,8 +436,9 @@ it.each(['queue', 'log'])('a transfer from a %s is stored once, however often it
   const positions = kind === 'log' ? [{ channel, durable: 'd', first: 1, last: 1 }] : [];
   const send = () =>
     core.send([{ channel: channelName('out'), body: Buffer.from('x') }], {
-      acks,
-      transfer: { positions, reports: [] },
+      ...(kind === 'log' ? { form: 'log-transfer', positions } : { form: 'queue-transfer', acks }),
+      allOrNothing: true,
+      mayDrop: [],
     });
   await Promise.all([send(), expect(send()).rejects.toMatchObject({ kind: 'lease-lost' })]);
   await expect(send()).rejects.toMatchObject({ kind: 'lease-lost' });

@@ -48,7 +48,7 @@ describe('startPolymq', () => {
   it('keeps messages over a restart', async () => {
     const path = folder();
     const first = await start({ connectors: [], folder: path });
-    await first.broker.send([{ channel: queue, body: body('one') }], { createMissing: true });
+    await first.broker.send([{ channel: queue, body: body('one') }], { form: 'send', createMissing: true });
     await first.stop();
     const second = await start({ connectors: [], folder: path });
     const [seen] = await second.broker.peek(queue, 10);
@@ -70,7 +70,7 @@ describe('startPolymq', () => {
     const path = folder();
     const aliases = (alias: string, channel: string) => ({ aliases: [{ alias, channel }] });
     const first = await start({ connectors: [], folder: path, config: aliases('x.one', 'sqs.orders') });
-    await first.broker.send([{ channel: queue, body: body('one') }], { createMissing: true });
+    await first.broker.send([{ channel: queue, body: body('one') }], { form: 'send', createMissing: true });
     await first.stop();
     const second = await start({ connectors: [], folder: path, config: aliases('x.one', 'sqs.others') });
     expect(second.broker.resolve(channelName('x.one'))).toBe('sqs.others');
@@ -82,7 +82,7 @@ describe('startPolymq', () => {
   it('accepts a journal from its caller', async () => {
     const journal = createMemoryJournal();
     const server = await start({ connectors: [], journal });
-    await server.broker.send([{ channel: queue, body: body('one') }], { createMissing: true });
+    await server.broker.send([{ channel: queue, body: body('one') }], { form: 'send', createMissing: true });
     expect(journal.stats().entries).toBeGreaterThan(0);
   });
 

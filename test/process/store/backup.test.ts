@@ -40,7 +40,7 @@ const start = (options: ServerOptions = {}) =>
 const send = ({ broker }: RunningBroker, ...bodies: string[]) =>
   broker.send(
     bodies.map((body) => ({ channel: ORDERS, body: Buffer.from(body) })),
-    { createMissing: true },
+    { form: 'send', createMissing: true },
   );
 const call = (server: RunningBroker, method: string, path: string, body: object = {}) =>
   fetch(`${urlOf(server, 'api')}/api/v1/${path}`, {
@@ -60,9 +60,10 @@ describe('polymq backup', () => {
       const large = 'x'.repeat(2_500_000);
       const small = Array.from({ length: 4500 }, (_, i) => `order ${i}`);
       await send(server, 'consumed', 'in flight', large, ...small);
-      await server.broker.send([
-        { channel: ORDERS, body: Buffer.from('later'), policy: { delayMs: 3_600_000 } },
-      ]);
+      await server.broker.send(
+        [{ channel: ORDERS, body: Buffer.from('later'), policy: { delayMs: 3_600_000 } }],
+        { form: 'send' },
+      );
       const received = await server.broker.receive({
         channel: ORDERS,
         max: 2,
@@ -106,7 +107,7 @@ describe('polymq backup', () => {
         const acks = await broker.receive({ channel: ORDERS, max: 1, waitMs: 0, dispatchMode: LEASE });
         await broker.send(
           acks.map(({ message }) => ({ channel: moved, body: message.body })),
-          { acks },
+          { form: 'move', allOrNothing: false, onlyAsLeader: false, acks },
         );
       }
     });

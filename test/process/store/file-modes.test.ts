@@ -25,6 +25,7 @@ async function startWithMessage(folder: string) {
   const running = await startServer({ connectors: [], alone: true, folder });
   onTestFinished(() => running.stop(0));
   await running.broker.send([{ channel: channelName('jobs'), body: Buffer.from('secret') }], {
+    form: 'send',
     createMissing: true,
   });
   return running;

@@ -71,7 +71,7 @@ async function outcome(done: Promise<readonly number[]>): Promise<unknown> {
 
 /** Message groups are created by their first use. */
 async function use(broker: OpenBroker, channel: ChannelName): Promise<void> {
-  await broker.send([{ channel, body: Buffer.from('m') }]);
+  await broker.send([{ channel, body: Buffer.from('m') }], { form: 'send' });
 }
 
 function turn(): Promise<void> {

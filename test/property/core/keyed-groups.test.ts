@@ -98,7 +98,7 @@ class Run {
       this.stored.set(id, tags);
       return { channel: QUEUE, id, tags, body: Buffer.alloc(100) };
     });
-    await this.broker.send(messages);
+    await this.broker.send(messages, { form: 'send' });
   }
 
   async settle(id: string, settlement: Settlement): Promise<void> {
@@ -137,12 +137,14 @@ class Run {
 
   /** A group with a name takes the ids that the other groups have given up, and its records name them. */
   async useNamedGroup(): Promise<void> {
-    await this.broker.send([{ channel: channelName(`named.g.${this.sent}`), body: Buffer.from('x') }]);
+    await this.broker.send([{ channel: channelName(`named.g.${this.sent}`), body: Buffer.from('x') }], {
+      form: 'send',
+    });
   }
 
   async crash(): Promise<void> {
     await this.rest();
-    await this.broker.send([{ channel: NAMED, body: Buffer.from('a sync') }]);
+    await this.broker.send([{ channel: NAMED, body: Buffer.from('a sync') }], { form: 'send' });
     const named = this.broker.queueStats(NAMED)!.ready;
     this.held.clear();
     await this.open(this.journal.crash());

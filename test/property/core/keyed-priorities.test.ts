@@ -45,6 +45,7 @@ class Run {
     const body = Buffer.from('x');
     await this.broker.send(
       priorities.map((priority) => ({ channel, body, id: `${this.sent++}`, priority, policy })),
+      { form: 'send' },
     );
   }
 

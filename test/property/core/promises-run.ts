@@ -236,7 +236,9 @@ export class PromisesRun {
     for (const text of acked) this.#promises.ending(text);
     const sent = this.#broker.send(
       messages.map(({ message }) => message),
-      { early: pick % 8 !== 0, acks },
+      acks.length > 0
+        ? { form: 'move', allOrNothing: false, onlyAsLeader: false, acks }
+        : { form: 'send', early: pick % 8 !== 0 },
     );
     this.#expect('a send', sent);
     sent.then(

@@ -127,7 +127,7 @@ export class QueueRun extends QueueRig {
     // One message that needs a sync makes its whole batch synced.
     const synced = stored.some((one) => !one.transient && this.isDurable(one.channel));
     const before = this.handed.length;
-    const sent = this.broker.send(messages, { allOrNothing, early });
+    const sent = this.broker.send(messages, { form: 'send', allOrNothing, early });
     this.handedEarly(this.handed.slice(before), early);
     const done = sent.then(
       (outcomes) => {
@@ -369,7 +369,9 @@ export class QueueRun extends QueueRig {
     this.journal.faults.failNextGroup = new BrokerError('unavailable', 'no space');
     const text = `m${++this.serial}`;
     const body = Buffer.from(`${text}:`);
-    await expect(this.broker.send([{ channel: 'plain' as ChannelName, body }])).rejects.toThrow('no space');
+    await expect(
+      this.broker.send([{ channel: 'plain' as ChannelName, body }], { form: 'send' }),
+    ).rejects.toThrow('no space');
     this.journal.faults.failNextGroup = undefined;
   }
 

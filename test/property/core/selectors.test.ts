@@ -38,7 +38,7 @@ it.each([true, false])(
       const held: Delivery[] = [];
       for (const { kind, color, n } of steps) {
         if (kind === 'send') {
-          await broker.send([{ channel, body: Uint8Array.of(color), priority: n % 2 }]);
+          await broker.send([{ channel, body: Uint8Array.of(color), priority: n % 2 }], { form: 'send' });
           model.push({ sequence: model.length + 1, color, priority: n % 2, isReady: true });
         } else if (kind === 'receive') {
           const got = await broker.receive({ ...LEASE, channel, max: n + 1, selector: selectors[color] });
@@ -65,7 +65,7 @@ it('tests a backlog once, and finds a message among very many that return', asyn
   const channel = channelName('backlog');
   await broker.send(
     Array.from({ length: 3000 }, (_, i) => ({ channel, body: Uint8Array.of(i === 0 ? 1 : 0) })),
-    { createMissing: true },
+    { form: 'send', createMissing: true },
   );
   const tokens = await broker.receive({ ...LEASE, channel, max: 2000 });
   const selector = vi.fn(hasColor(1));

@@ -91,6 +91,7 @@ export class Changes {
     const channel = this.#newName();
     const send = (member: Member): Promise<void> =>
       this.#traffic.send(member, [channel], {
+        form: 'send',
         createMissing: true,
         together: this.#world.random.chance(0.3),
       });

@@ -81,7 +81,7 @@ export class Ending {
       consumers() === members.length ? undefined : `${TAP} has ${consumers()} consumers`,
     );
     const messages = [...members, 'one more'].map(() => ({ channel: TAP, body: Buffer.from(TAP) }));
-    await this.#world.finish(this.#requireLeaderOf(TAP).node.broker.send(messages));
+    await this.#world.finish(this.#requireLeaderOf(TAP).node.broker.send(messages, { form: 'send' }));
     await this.#world.passMs(POLL_MS);
     const over = members.find(({ tapped }) => tapped > 1);
     if (over !== undefined)

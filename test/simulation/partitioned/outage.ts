@@ -119,7 +119,7 @@ export class Outage {
   async #probe({ node: { broker } }: Member, queues: readonly ChannelName[]): Promise<undefined> {
     if (queues.length === 0) return;
     const messages = queues.map((channel) => ({ channel, body: Buffer.from(channel) }));
-    await broker.send(messages, { together: !this.isBusy });
+    await broker.send(messages, { form: 'send', together: !this.isBusy });
     const take = async (channel: ChannelName): Promise<void> => {
       const dispatchMode = { kind: 'lease', leaseMs: SETTLE_MS } as const;
       const tokens = await broker.receive({ channel, max: 2, waitMs: 0, dispatchMode });

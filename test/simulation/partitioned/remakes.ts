@@ -66,7 +66,7 @@ export class Remakes {
     const version = this.#version;
     const what = `send ${id} to ${channels.join()}`;
     const outcomes = await this.#calls.make(await this.#calls.anyMember(), what, (broker) =>
-      broker.send(messages, { together: true }),
+      broker.send(messages, { form: 'send', together: true }),
     );
     // Once the deletion has been requested, any answer is correct.
     return version === this.#version && isStored(outcomes?.at(-1), what) ? id : undefined;

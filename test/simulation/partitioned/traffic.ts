@@ -1,12 +1,7 @@
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import type { OutgoingMessage } from '../../../src/core/message.ts';
-import type {
-  Delivery,
-  LeaseToken,
-  ReceiveRequest,
-  SendOptions,
-  Settlement,
-} from '../../../src/core/queue-types.ts';
+import type { Delivery, LeaseToken, ReceiveRequest, Settlement } from '../../../src/core/queue-types.ts';
+import type { SendOptions } from '../../../src/core/send-types.ts';
 import { FIFO, PLAIN } from '../queues.ts';
 import { isStored, type Calls } from './calls.ts';
 import { ON_CONTROLLER, baseOf, DEAD, GROUP_SEPARATOR, SUBSCRIBED, TOPIC, WORK } from './channels.ts';
@@ -15,6 +10,7 @@ import type { Member } from './member.ts';
 import type { PartitionedWorld } from './world.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 
+const SEND = { form: 'send' } as const;
 const SENT_TO = [PLAIN, FIFO, WORK, ON_CONTROLLER];
 const TAKEN_FROM = [...SENT_TO, WORK, DEAD];
 const LARGE_BYTES = 5000;
@@ -59,7 +55,8 @@ export class Traffic {
     const queue = SENT_TO.find((one) => member.node.access.catalog.queueAt(one)?.partition === partition);
     for (let i = 0; i < BURST_SENDS && queue !== undefined; i++) {
       // This makes the call take another path to the leader.
-      const options = i === 0 ? { acks: [], together: true } : {};
+      const options =
+        i === 0 ? ({ form: 'move', acks: [], allOrNothing: false, onlyAsLeader: false } as const) : SEND;
       this.#calls.supervise(this.send(member, this.#channelsOf(queue), options));
       await this.#calls.pause(this.#world.random.below(1 + 2 * i));
     }
@@ -71,12 +68,12 @@ export class Traffic {
     return this.pipeline((member) => {
       const others = SENT_TO.filter((queue) => queue !== first && this.#world.random.chance(0.7));
       const channels = [first, ...others].flatMap((queue) => this.#channelsOf(queue));
-      return this.send(member, channels, { together });
+      return this.send(member, channels, { form: 'send', together });
     });
   }
 
   /** Sends one message to each of these channels. */
-  async send(member: Member, channels: readonly ChannelName[], options: SendOptions = {}): Promise<void> {
+  async send(member: Member, channels: readonly ChannelName[], options: SendOptions = SEND): Promise<void> {
     const { random } = this.#world;
     const name = `m${this.#batches++}`;
     const copies = channels.map((channel, i) => ({ id: `${name}.${i}`, channel }));
@@ -162,7 +159,14 @@ export class Traffic {
     const [keys, acks] = [found.map(keyOf), found.map(tokenOf)];
     await this.#calls.pause(random.below(200));
     this.#ledger.ackAsked(keys);
-    if (member.answers) await this.send(member, [WORK], { acks, together: true, needsValidAcks: true });
+    if (member.answers)
+      await this.send(member, [WORK], {
+        acks,
+        together: true,
+        form: 'move',
+        allOrNothing: false,
+        onlyAsLeader: false,
+      });
     while (member.isServing && !member.process.clock.ended) {
       const back = { tokens: acks, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } } as const;
       if (await this.#calls.make(member, `requeue of ${keys.join()}`, (broker) => broker.settle(back)))

@@ -36,7 +36,7 @@ export async function start(options: Partial<MemoryClusterOptions> = {}) {
     { do: 'create-log', channel: BATCHES, settings: { batchFormat: 'test' } },
   ]);
   const writers = vi.spyOn(SessionWriter.prototype, 'end');
-  await broker.send([message('old')]);
+  await broker.send([message('old')], { form: 'send' });
   const toGateway = writers.mock.contexts.at(-1) as SessionWriter;
   writers.mockRestore();
   const own = leader.node.own.get(1)!;

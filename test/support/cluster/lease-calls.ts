@@ -69,13 +69,14 @@ function commit(outcome: CommittedOutcome): LeaseCall {
   };
 }
 
-function sendWithAck(needsValidAcks: boolean): LeaseCall {
+function sendWithAck(form: 'move' | 'transaction'): LeaseCall {
   return {
     on: ON_MESSAGES,
     async make(broker, { token, target }) {
       const copy = { channel: target, body: Buffer.from('copy') };
-      const isAccepted = await unlessLost(broker.send([copy], { acks: [token], needsValidAcks }));
-      return needsValidAcks ? isAccepted : undefined;
+      return unlessLost(
+        broker.send([copy], { form, acks: [token], allOrNothing: true, onlyAsLeader: false }),
+      );
     },
   };
 }
@@ -110,7 +111,7 @@ const OF_BROKER = {
       unlessLost(broker.commit({ states: [{ lock, bytes: Buffer.from('a') }] })),
     ),
   } satisfies Record<CommittedOutcome['outcome'] | 'state', LeaseCall>,
-  send: { 'with acks': sendWithAck(false), 'with acks that must be valid': sendWithAck(true) },
+  send: { 'as a move': sendWithAck('move'), 'as a transaction': sendWithAck('transaction') },
 } satisfies Record<OnLeases<Broker>, unknown>;
 
 const OF_LOCKS = {

@@ -24,7 +24,7 @@ it.each(Object.entries(ENDS))('a cluster in memory leaves no timer running after
   const channel = channelName('orders');
   await node.broker.change([{ do: 'create-queue', channel }]);
   // A send that is not durable keeps a crashed node from closing.
-  node.broker.send([{ channel, body: Buffer.from('a') }]).catch(() => undefined);
+  node.broker.send([{ channel, body: Buffer.from('a') }], { form: 'send' }).catch(() => undefined);
 
   await end(cluster, node);
   await passTime(clock, 600_000, 1_000);

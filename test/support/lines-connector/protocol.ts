@@ -65,16 +65,19 @@ const publishToBox: ResourceCollection['publish'] = ({ client, senderId, resourc
   publishEach(messages, async (message) => {
     rejectGroups('Lines boxes', message);
     const { body, attributes, delayMs = 0, fields } = message;
-    const [outcome] = await client.broker.send([
-      {
-        channel: resource.channel,
-        clientId: senderId,
-        body,
-        tags: attributeTags(attributes),
-        metadata: fields?.['metadata'],
-        policy: { delayMs },
-      },
-    ]);
+    const [outcome] = await client.broker.send(
+      [
+        {
+          channel: resource.channel,
+          clientId: senderId,
+          body,
+          tags: attributeTags(attributes),
+          metadata: fields?.['metadata'],
+          policy: { delayMs },
+        },
+      ],
+      { form: 'send' },
+    );
     if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
     return outcome.id;
   });

@@ -147,7 +147,9 @@ class Requests {
 async function put(client: ProtocolClient, name: string, word: string, colour: string): Promise<string> {
   const { broker, clientId } = client;
   try {
-    const [outcome] = await broker.send([messageOf(box(client, 'write', name), clientId, [word, colour])]);
+    const [outcome] = await broker.send([messageOf(box(client, 'write', name), clientId, [word, colour])], {
+      form: 'send',
+    });
     if (outcome?.ok !== true) throw outcome?.error ?? new Error('The send had no outcome');
     return outcome.id;
   } catch (caught) {

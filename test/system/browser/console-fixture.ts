@@ -59,7 +59,7 @@ export function useConsole() {
     const channel = channelName(queue);
     await server().broker.send(
       texts.map((text) => ({ channel, body: Buffer.from(text) })),
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
   };
   /** Submits the dialog, and waits until it has closed. */

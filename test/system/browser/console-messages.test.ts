@@ -167,6 +167,7 @@ describe.skipIf(found === undefined)('messages in the console', () => {
     ]);
     const channel = channelName(`edit-${name}`);
     await server().broker.send([{ channel, body: Buffer.from(text), tags, metadata: 'm' }], {
+      form: 'send',
       createMissing: true,
     });
     await fill(`${channel}-fixed`, ['first']);
@@ -187,7 +188,7 @@ describe.skipIf(found === undefined)('messages in the console', () => {
     const body = Buffer.alloc(14 * 1024 * 1024, 'large\xff', 'latin1');
     const message = { channel: channelName('large'), body, tags: new Map([['big', 'v'.repeat(100_000)]]) };
     await server().broker.append([message], { createMissing: true });
-    await server().broker.send([message], { createMissing: true });
+    await server().broker.send([message], { form: 'send', createMissing: true });
     for (const hash of ['#/logs/large', '#/queues/large?tab=messages']) {
       await go(hash);
       await page().locator('button.preview').click();

@@ -258,7 +258,7 @@ describe.skipIf(natsMissing !== undefined)('the conditional deletion of a spread
     const pause = pauseNext(ClusterBroker.prototype, 'change');
     const deleting = (await clientOf(gateway)).channel.deleteQueue(queue);
     await pause.reached;
-    await leader.broker.send([{ channel: channelOf(queue), body: Buffer.from('late') }]);
+    await leader.broker.send([{ channel: channelOf(queue), body: Buffer.from('late') }], { form: 'send' });
     await pause.resume();
     expect(await deleting).toEqual({ messageCount: 1 });
   });

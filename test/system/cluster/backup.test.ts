@@ -41,7 +41,10 @@ describe.skipIf(natsMissing !== undefined)('a backup of a running cluster', () =
       const load = { isOn: true, moved: 0 };
       try {
         await broker.change(QUEUES.map((channel) => ({ do: 'create-queue', channel })));
-        await broker.send(bodies.map((body, i) => ({ channel: after(i), body: Buffer.from(body) })));
+        await broker.send(
+          bodies.map((body, i) => ({ channel: after(i), body: Buffer.from(body) })),
+          { form: 'send' },
+        );
         // Even queues are emptied as an application would do it. Odd ones dead-letter, which goes through the outbox.
         const movers = QUEUES.flatMap((channel, index) =>
           [1, 2, 3].map(async () => {
@@ -62,7 +65,10 @@ describe.skipIf(natsMissing !== undefined)('a backup of a running cluster', () =
               const deadLetters =
                 index % 2 === 1 && tokens.every(({ message }) => message.policy.maxReceiveCount === 1);
               if (!deadLetters)
-                await broker.send(index % 2 === 0 ? copies : copies.map((copy) => ({ ...copy, policy: {} })));
+                await broker.send(
+                  index % 2 === 0 ? copies : copies.map((copy) => ({ ...copy, policy: {} })),
+                  { form: 'send' },
+                );
               await broker.settle({
                 tokens,
                 settlement: deadLetters ? { kind: 'nack', to: 'origin', cause: 'failed' } : { kind: 'ack' },

@@ -11,7 +11,8 @@ describe.skipIf(natsMissing !== undefined)('a cluster with one partition', { tim
     const node = await startNatsNode({ url: nats.url, leaseMs: 10_000 });
     const broker = node.broker as unknown as OpenBroker;
     const message = { channel: channelName('orders'), body: Buffer.from('x') };
-    for (let sent = 0; sent < 1_010; sent++) await broker.send([message], { createMissing: true });
+    for (let sent = 0; sent < 1_010; sent++)
+      await broker.send([message], { form: 'send', createMissing: true });
     await expect.poll(() => broker.stats().checkpoints, { timeout: 20_000 }).toBeGreaterThan(0);
   });
 });

@@ -43,7 +43,10 @@ describe.skipIf(natsMissing !== undefined)(
       async (kind) => {
         const nats = await settings();
         const first = await startNatsNode(nats);
-        await first.broker.send([{ channel, body: Buffer.from('kept') }], { createMissing: true });
+        await first.broker.send([{ channel, body: Buffer.from('kept') }], {
+          form: 'send',
+          createMissing: true,
+        });
         const fault = breakController(kind);
         const second = await startNatsNode(nats);
         const ended = vi.fn();

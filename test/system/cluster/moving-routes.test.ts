@@ -77,7 +77,7 @@ describe.skipIf(natsMissing !== undefined)('routes in a cluster', () => {
     const send = async () => {
       const number = sent++;
       const one = (channel: typeof OUT) => ({ channel, body: Buffer.from(`${channel} ${number}`) });
-      await Promise.all([broker.send(QUEUES.map(one)), broker.append(LOGS.map(one))]);
+      await Promise.all([broker.send(QUEUES.map(one), { form: 'send' }), broker.append(LOGS.map(one))]);
     };
     const expectAll = () =>
       vi.waitFor(async () => {

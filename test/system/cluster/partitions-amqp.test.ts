@@ -68,7 +68,7 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
     const messages = sources.flatMap((from) =>
       Array.from({ length: 6 }, () => ({ channel: from, body: Buffer.from('m') })),
     );
-    await broker.send(messages);
+    await broker.send(messages, { form: 'send' });
     let count = 0;
     const take = async (): Promise<number> =>
       (count += (await broker.receive({ channel, max: 10, waitMs: 0, dispatchMode: { kind: 'auto' } }))
@@ -77,7 +77,10 @@ describe.skipIf(natsMissing !== undefined)('AMQP queues that are aliases of chan
   });
 
   const fill = (channel: ChannelName, ...texts: readonly string[]): Promise<unknown> =>
-    nodes.broker.send(texts.map((text) => ({ channel, body: Buffer.from(text) })));
+    nodes.broker.send(
+      texts.map((text) => ({ channel, body: Buffer.from(text) })),
+      { form: 'send' },
+    );
 
   it('counts their messages', async () => {
     const far = await elsewhere('counted');

@@ -9,9 +9,14 @@ import { LEASE_END_CAUSES, type LeaseEnd } from '../../../src/core/lease-ends.ts
 import { PREVIOUS_RELEASE } from '../../../src/core/ports/releases.ts';
 import { FIELD_CASES } from '../../support/cluster/crossing/cases.ts';
 import { callLeader, loadBuild, THIS_BUILD, type Build } from '../../support/cluster/crossing/link.ts';
+import { SEND_FORMS } from '../../support/cluster/crossing/send-forms.ts';
+import { CALL, MESSAGE } from '../../support/cluster/crossing/values.ts';
 
 const folder = builtRelease(RELEASE);
-const released = FIELD_CASES.filter(({ field }) => field.is === 'sent' && field.since === PREVIOUS_RELEASE);
+/** The options of a send have other names there, so `SEND_FORMS` covers them. */
+const released = FIELD_CASES.filter(
+  ({ field, title }) => field.is === 'sent' && field.since === PREVIOUS_RELEASE && !title.startsWith('SEND_'),
+);
 const newer = FIELD_CASES.filter(({ field }) => field.is === 'sent' && field.since !== PREVIOUS_RELEASE);
 
 /** These calls of the previous release carry flags beside the cause of a lease's end. It does not need them, so this version sends none. */
@@ -76,6 +81,21 @@ describe.skipIf(folder === undefined)('beside the previous release', () => {
           const { args } = await callLeader(crossing, method, (p) => call(p, request as never), answer);
           expect(args[0]).toMatchObject(request);
         }
+    },
+  );
+
+  it.each(Object.entries(SEND_FORMS))(
+    'a send of the form %s has the same bytes as its options there',
+    async (form, given) => {
+      const cross = async (caller: Build, leader: Build, options: object) => {
+        const crossing = { caller, leader, bytes: [] };
+        const numbered = { ...options, call: CALL, early: form === 'checked-send' };
+        const { args } = await callLeader(crossing, 'send', (p) => p.send([MESSAGE], numbered as never), []);
+        return { bytes: crossing.bytes, got: args[1] };
+      };
+      const own = await cross(THIS_BUILD, THIS_BUILD, { form, ...given.options });
+      expect(await cross(release, THIS_BUILD, given.released)).toEqual(own);
+      expect((await cross(THIS_BUILD, release, { form, ...given.options })).bytes).toEqual(own.bytes);
     },
   );
 

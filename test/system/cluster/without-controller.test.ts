@@ -227,6 +227,7 @@ const PATHS: Readonly<Record<string, Path>> = {
     await sqs.createQueue({ QueueName: `${name}-out`, Attributes: { RedrivePolicy } });
     await node.broker.send(
       Array.from({ length: 900 }, () => ({ channel: channelName(`sqs.${name}`), body: Buffer.from('m') })),
+      { form: 'send' },
     );
     await sqs.startMessageMoveTask({
       SourceArn,

@@ -27,7 +27,10 @@ async function filledNode(partitions: number) {
   await first.broker.change(
     QUEUES.map((channel) => ({ do: 'create-queue', channel, settings: { retentionMs: HOUR_MS } })),
   );
-  await first.broker.send(QUEUES.map((channel) => ({ channel, body: Buffer.from('kept') })));
+  await first.broker.send(
+    QUEUES.map((channel) => ({ channel, body: Buffer.from('kept') })),
+    { form: 'send' },
+  );
   return { nats, clock, first };
 }
 

@@ -71,7 +71,7 @@ describe.skipIf(natsMissing !== undefined)('a node and NATS servers with access 
     broker = await start(good);
     const channel = 'orders' as ChannelName;
     await broker.broker.change([{ do: 'create-queue', channel }]);
-    await broker.broker.send([{ channel, body: Buffer.from('kept') }]);
+    await broker.broker.send([{ channel, body: Buffer.from('kept') }], { form: 'send' });
     await broker.stop(0);
     broker = await start(good);
     const [found] = await broker.broker.peek(channel, 1);

@@ -46,7 +46,7 @@ async function tieredAccount(tiers: Record<string, object>, servers: 1 | 3): Pro
 async function expectService({ broker }: RunningBroker, bytes = 100): Promise<void> {
   for (let i = 0; i < 4; i++) {
     const [channel, body] = [channelName(`orders-${i}`), randomBytes(bytes)];
-    await broker.send([{ channel, body }], { createMissing: true });
+    await broker.send([{ channel, body }], { form: 'send', createMissing: true });
     const found = (await broker.peek(channel, 10)).at(-1);
     expect(body.equals(found?.message.body ?? Buffer.alloc(0))).toBe(true);
   }
@@ -89,7 +89,7 @@ describe.skipIf(!natsIsAtLeast(10))('a node in a NATS account with limits', () =
     async (_limit, jetstream, maxBytes) => {
       const { broker } = await startNatsNode({ ...(await account({ jetstream })), partitions: 2, maxBytes });
       const messages = [{ channel: channelName('orders'), body: randomBytes(MIB / 2) }];
-      const send = () => broker.send(messages, { createMissing: true });
+      const send = () => broker.send(messages, { form: 'send', createMissing: true });
       const fill = async (): Promise<void> => {
         for (let sent = 0; sent < 78; sent++) await send();
       };

@@ -58,7 +58,7 @@ async function setUp() {
       /** The first queue's partition forwards the other copies. */
       send: async (body: string, ...names: string[]) => {
         const messages = names.map((name) => ({ channel: channelName(name), body: Buffer.from(body) }));
-        expect(await node.broker.send(messages, { together: true })).toMatchObject(
+        expect(await node.broker.send(messages, { form: 'send', together: true })).toMatchObject(
           names.map(() => ({ ok: true })),
         );
       },

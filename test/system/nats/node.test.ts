@@ -29,7 +29,7 @@ describe.skipIf(natsMissing !== undefined)('one node on NATS', () => {
       const name = `compression-${String(compression)}`;
       const body = Buffer.alloc(400_000, 'an order and its items ');
       const first = await start({ name, compression });
-      await first.broker.send([{ channel, body }], { createMissing: true });
+      await first.broker.send([{ channel, body }], { form: 'send', createMissing: true });
       await first.stop(0);
       const nc = await connect({ servers: nats.url });
       const { state } = await (await jetstreamManager(nc)).streams.info(`${name}-journal-0`);

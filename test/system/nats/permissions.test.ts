@@ -43,7 +43,7 @@ describe.skipIf(natsMissing !== undefined)('a cluster with exactly the documente
     const bodies = Array.from({ length: 10 }, () => randomBytes(50_000));
     for (const [i, body] of bodies.entries()) {
       const messages = channels.map((channel) => ({ channel, body }));
-      await (i % 2 === 0 ? first : second).broker.send(messages, { createMissing: true });
+      await (i % 2 === 0 ? first : second).broker.send(messages, { form: 'send', createMissing: true });
     }
     await first.stop(0);
 

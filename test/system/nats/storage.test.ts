@@ -64,11 +64,12 @@ describe('the storage of NATS', () => {
       // A small message that stays must not keep the consumed data around it.
       for (const name of ['x', 'y', 'z'])
         await first.broker.send([{ channel: channelName(name), body: Buffer.from(name) }], {
+          form: 'send',
           createMissing: true,
         });
       let confirmed = 0;
       const send = async ({ broker }: RunningBroker, channel: ChannelName): Promise<void> => {
-        await broker.send([{ channel, body }], { createMissing: true });
+        await broker.send([{ channel, body }], { form: 'send', createMissing: true });
         confirmed++;
       };
       const flood = async (node: RunningBroker, channel: ChannelName): Promise<never> => {
@@ -105,7 +106,8 @@ describe('the storage of NATS', () => {
       });
       onTestFinished(() => nats.stop());
       const { broker } = await startNatsNode({ url: nats.url, leaseMs: 30_000 }, UNSYNCED);
-      const send = () => broker.send([{ channel: channelName('a'), body }], { createMissing: true });
+      const send = () =>
+        broker.send([{ channel: channelName('a'), body }], { form: 'send', createMissing: true });
       await send();
 
       const nc = await connect({ servers: nats.url });

@@ -52,7 +52,10 @@ describe.skipIf(natsMissing !== undefined || !natsIsAtLeast(12))('a node on thre
   it('confirms sends while the bucket accepts no renewal of its lease', { timeout: 120_000 }, async () => {
     const { broker } = await startOn(0, 'witnessed');
     const send = () =>
-      broker.send([{ channel: channelName('jobs'), body: Buffer.from('x') }], { createMissing: true });
+      broker.send([{ channel: channelName('jobs'), body: Buffer.from('x') }], {
+        form: 'send',
+        createMissing: true,
+      });
     await vi.waitFor(send, PATIENTLY);
     const bucket = 'KV_witnessed-cluster';
     await vi.waitFor(async () => {

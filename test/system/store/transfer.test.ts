@@ -58,7 +58,7 @@ async function fill(broker: Broker): Promise<void> {
     { do: 'put', kind: 'test.things', key: 'one', value: { colour: 'red' } },
   ]);
   const send = (channel: string, body: string | Buffer, more = {}): Promise<unknown> =>
-    broker.send([{ channel: on(channel), body: Buffer.from(body), ...more }]);
+    broker.send([{ channel: on(channel), body: Buffer.from(body), ...more }], { form: 'send' });
   for (let i = 0; i < 20; i++) await send(PLAIN, `plain ${i}`);
   await send(PLAIN, 'once', { dedupId: 'id' });
   await send(PLAIN, Buffer.alloc(LARGE_BYTES, 'x'));

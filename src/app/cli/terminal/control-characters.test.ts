@@ -36,7 +36,7 @@ async function store(name: string): Promise<void> {
     tags: new Map([[TEXT, TEXT]]),
     body: Buffer.from(TEXT),
   };
-  await broker.send([{ ...message, channel }]);
+  await broker.send([{ ...message, channel }], { form: 'send' });
   await broker.append([{ ...message, channel: log }]);
 }
 

@@ -41,6 +41,7 @@ it.each(FIELD_CASES.filter(({ field }) => field.is === 'sent'))(
 
 it.each(FIELD_CASES.filter(({ field }) => field.is === 'local'))('$title stays on its node', async (one) => {
   const crossed = one.cross(THIS_BUILD, THIS_BUILD);
-  if (one.key === 'selector') await expect(crossed).rejects.toMatchObject({ kind: 'precondition' });
+  const kind = one.field.is === 'local' ? one.field.refusal : undefined;
+  if (kind !== undefined) await expect(crossed).rejects.toMatchObject({ kind });
   else expect((await crossed).bytes).toEqual((await one.cross(THIS_BUILD, THIS_BUILD, 'without')).bytes);
 });

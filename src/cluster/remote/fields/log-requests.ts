@@ -2,7 +2,7 @@
 import type { BatchReadRequest, BatchWaitRequest } from '../../../core/batch-types.ts';
 import type { AppendOptions, LogReadRequest, SubscribeRequest } from '../../../core/log-types.ts';
 import type { WindowLeaseRequest, WindowSettleRequest } from '../../../core/window-types.ts';
-import { local, SENT, type FieldTable } from './table.ts';
+import { leaderOnly, local, SENT, type FieldTable } from './table.ts';
 
 export const APPEND_OPTIONS = {
   createMissing: SENT,
@@ -25,7 +25,7 @@ export const SUBSCRIBE_REQUEST = {
   createMissing: SENT,
   consumer: SENT,
   connection: SENT,
-  copiedFrom: local("Its connector forwards such subscriptions to the log's leader"),
+  copiedFrom: leaderOnly("Its connector forwards such subscriptions to the log's leader", 'unavailable'),
   unacknowledged: local('A function, for the test API'),
 } satisfies FieldTable<SubscribeRequest>;
 

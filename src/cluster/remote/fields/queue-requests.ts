@@ -7,13 +7,12 @@ import type {
   ConsumerProfile,
   LeaseToken,
   ReceiveRequest,
-  SendOptions,
   Settlement,
   SettleRequest,
-  Transfer,
 } from '../../../core/queue-types.ts';
+import type { SendOptions } from '../../../core/send-types.ts';
 import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.ts';
-import { local, SENT, SENT_IF_GIVEN, sentAs, type FieldTable } from './table.ts';
+import { leaderOnly, local, SENT, SENT_IF_GIVEN, sentAs, type FieldTable } from './table.ts';
 
 const LEASE_END = {
   cause: SENT_IF_GIVEN,
@@ -47,20 +46,18 @@ export const MESSAGE_POLICY = {
 } satisfies FieldTable<MessagePolicy>;
 
 export const SEND_OPTIONS = {
+  // As a combination of flags. A shared batch is refused.
+  form: SENT,
   createMissing: SENT,
   allOrNothing: SENT,
   acks: SENT,
-  needsValidAcks: SENT,
   append: SENT,
   together: SENT,
-  quotas: SENT,
-  transfer: SENT,
+  positions: SENT,
+  mayDrop: SENT,
   call: SENT,
   // Only with `call`.
   early: SENT,
-  // Only if true. The senders that turn it off beside `acks` run on the leader.
-  isMove: SENT,
-  isShared: local('Its connector runs on the leader of the partition that has its queues'),
   onlyAsLeader: local('It keeps the send from being forwarded'),
 } satisfies FieldTable<SendOptions>;
 
@@ -72,14 +69,9 @@ export const LEASE_TOKEN = {
 
 export const SEND_ACK = {
   ...LEASE_TOKEN,
-  report: local('A send that crosses nodes has it in `Transfer.reports`'),
+  // Only in a `queue-transfer`.
+  report: SENT,
 } satisfies FieldTable<Ack>;
-
-export const TRANSFER = {
-  positions: SENT,
-  reports: SENT,
-  mayDrop: SENT,
-} satisfies FieldTable<Transfer>;
 
 export const RECEIVE_REQUEST = {
   channel: SENT,
@@ -95,8 +87,8 @@ export const RECEIVE_REQUEST = {
   connection: SENT,
   lock: SENT,
   isMove: SENT,
-  groupBatches: local("Its connector forwards such requests to the queue's leader"),
-  selector: local('A queue on another node refuses it'),
+  groupBatches: leaderOnly("Its connector forwards such requests to the queue's leader", 'unavailable'),
+  selector: leaderOnly('A function cannot cross nodes', 'precondition'),
   signal: local('`Ask.abort` stands for it'),
 } satisfies FieldTable<ReceiveRequest>;
 
@@ -119,8 +111,8 @@ export const CONSUME_REQUEST = {
   place: SENT,
   early: sentAs('keepsEntries'),
   isAckedOnArrival: SENT_IF_GIVEN,
-  groupBatches: local("Its connector forwards such requests to the queue's leader"),
-  selector: local('A queue on another node refuses it, and takes `selectorSource`'),
+  groupBatches: leaderOnly("Its connector forwards such requests to the queue's leader", 'unavailable'),
+  selector: leaderOnly('A function cannot cross nodes, but `selectorSource` can', 'precondition'),
   pendingCredit: local('The leader has its own, for the credit that it holds back'),
   onDeliveries: local('`Tell.deliveries` stands for it'),
   onCancel: local('`Tell.cancelled` stands for it'),
@@ -140,8 +132,8 @@ export const SETTLE_REQUEST = {
   late: SENT,
   report: SENT,
   call: SENT,
-  inOrder: local("Its connector forwards such requests to the queue's leader"),
-  findsReplayed: local("Its connector forwards such requests to the queue's leader"),
+  inOrder: leaderOnly("Its connector forwards such requests to the queue's leader", 'unavailable'),
+  findsReplayed: leaderOnly("Its connector forwards such requests to the queue's leader", 'unavailable'),
 } satisfies FieldTable<SettleRequest>;
 
 export const SETTLEMENT = {

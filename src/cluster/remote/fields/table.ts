@@ -1,4 +1,5 @@
 // Each type that crosses nodes or releases has a table of its fields, so a new field does not compile until it is classified. See docs/adr/0104.
+import { BrokerError } from '../../../core/errors.ts';
 import { PREVIOUS_RELEASE, type Release } from '../../../core/ports/releases.ts';
 
 export interface Sent {
@@ -14,10 +15,15 @@ export interface Sent {
   readonly whenIgnored?: string;
 }
 
+/** `unavailable`: the caller led the partition until a moment ago, so its client's retry can succeed. */
+type LeaderOnlyRefusal = 'unavailable' | 'precondition';
+
 export interface Local {
   readonly is: 'local';
   /** Why the other node does not need it. */
   readonly why: string;
+  /** The field changes what the leader does, so a request that has it is refused with this error, and does not cross. */
+  readonly refusal?: LeaderOnlyRefusal;
 }
 
 export type Field = Sent | Local;
@@ -49,6 +55,31 @@ export function sentSince(since: Exclude<Release, typeof PREVIOUS_RELEASE>, when
 
 export function local(why: string): Local {
   return { is: 'local', why };
+}
+
+export function leaderOnly(why: string, refusal: LeaderOnlyRefusal): Local {
+  return { is: 'local', why, refusal };
+}
+
+export function onlyAtLeader(what: string, kind: LeaderOnlyRefusal): BrokerError {
+  return new BrokerError(
+    kind,
+    `A request with '${what}' cannot be served, because another node leads its partition`,
+  );
+}
+
+/** Returns a function that gives the refusal of a request which has a `leaderOnly` field. */
+export function leaderOnlyCheck<Key extends string>(
+  table: Readonly<Record<Key, Field>>,
+): (request: Partial<Record<Key, unknown>>) => BrokerError | undefined {
+  const refused = Object.entries<Field>(table).flatMap(([key, field]) =>
+    field.is === 'local' && field.refusal !== undefined ? { key: key as Key, kind: field.refusal } : [],
+  );
+  return (request) => {
+    for (const { key, kind } of refused)
+      if (request[key] !== undefined && request[key] !== false) return onlyAtLeader(key, kind);
+    return undefined;
+  };
 }
 
 type WireName<Entry, Key> = Entry extends Local

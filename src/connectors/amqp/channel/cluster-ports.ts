@@ -1,6 +1,9 @@
 // What sessions need of the other nodes. `cluster/` implements it, and a single node has none of it.
 import type { Clock } from '../../../base/clock.ts';
 import type { Holder } from '../../../base/memory/holder.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import type { NewMessages } from '../../../core/send-types.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import type { BrokerView } from '../../../core/broker-api.ts';
 import type { MessageEvents } from '../../../core/ports/observer.ts';
@@ -44,7 +47,8 @@ export interface SendingClient {
 }
 
 /** Stores one connection's publishes in several partitions, and keeps their order in each. */
-export interface PartitionedSender extends Pick<PublishGrant, 'send'> {
+export interface PartitionedSender {
+  send(messages: readonly OutgoingMessage[], options: NewMessages): Promise<readonly SendOutcome[]>;
   /** The memory of the publishes that wait, which pile up while a partition has no leader. */
   readonly pendingBytes: number;
   /** Whether a partition has no room. */

@@ -4,7 +4,8 @@ import { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import { CONTROLLER } from '../../../core/ports/peer-partitions.ts';
 import { ON_CONTROLLER, type Placement } from '../../../core/ports/placement.ts';
-import type { SendOptions, SendOutcome } from '../../../core/queue-types.ts';
+import type { SendOutcome } from '../../../core/queue-types.ts';
+import type { NewMessages } from '../../../core/send-types.ts';
 import { AMQP_LIMITS } from '../config.ts';
 import type { SendingClient, PartitionedSender } from '../channel/cluster-ports.ts';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.ts';
@@ -16,18 +17,18 @@ class Batch {
   readonly messages: OutgoingMessage[] = [];
   readonly events: OutgoingMessage[] = [];
   readonly outcomes = Promise.withResolvers<readonly SendOutcome[]>();
-  readonly options: SendOptions;
+  readonly options: NewMessages;
   bytes = 0;
 
-  constructor(options: SendOptions) {
+  constructor(options: NewMessages) {
     this.options = options;
   }
 
-  takes({ isMove = false, quotas }: SendOptions): boolean {
+  takes({ form }: NewMessages): boolean {
     const hasRoom =
       this.messages.length + this.events.length < AMQP_LIMITS.batchMessages &&
       this.bytes < AMQP_LIMITS.batchBytes;
-    return hasRoom && isMove === (this.options.isMove ?? false) && quotas === this.options.quotas;
+    return hasRoom && form === this.options.form;
   }
 }
 
@@ -61,7 +62,7 @@ export class SendQueues implements PartitionedSender {
     this.#hasClientLeft = true;
   }
 
-  send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
+  send(messages: readonly OutgoingMessage[], options: NewMessages): Promise<readonly SendOutcome[]> {
     const placement = this.#placement;
     // The controller never moves away from a serving node, so calls to it may overlap, as on a single node.
     const isDirect =
@@ -77,7 +78,7 @@ export class SendQueues implements PartitionedSender {
 
   async #enqueue(
     messages: readonly OutgoingMessage[],
-    { append = [], ...options }: SendOptions,
+    { append = [], ...options }: NewMessages,
   ): Promise<readonly SendOutcome[]> {
     const placement = this.#placement;
     const idle: number[] = [];
@@ -132,7 +133,7 @@ export class SendQueues implements PartitionedSender {
     try {
       for (;;) {
         append = withoutDeletedStreams(this.#host, append);
-        const options = this.#host.isLeaving === true ? { ...batch.options, isMove: true } : batch.options;
+        const options = this.#host.isLeaving === true ? whileLeaving(batch.options) : batch.options;
         try {
           const outcomes = await this.#grant.send(
             messages,
@@ -190,4 +191,10 @@ export class SendQueues implements PartitionedSender {
     for (let ms = 0; ms < deletionLagMs && !hasHeard(); ms += retryMs) await this.#retries.pause(retryMs);
     return hasHeard();
   }
+}
+
+/** A leaving node cannot hold a batch until an alarm ends. Only a shovel's batch still has to meet the storage quotas. */
+function whileLeaving(options: NewMessages): NewMessages {
+  const isChecked = options.form === 'checked-send' || options.form === 'leaving-send';
+  return { ...options, form: isChecked ? 'leaving-send' : 'shovel' };
 }

@@ -71,7 +71,9 @@ export async function restoreToQueue(
     origin: encodeOrigin(encodeRoute(...route), bytes),
     ...(!resource.usesLog && { policy, priority }),
   };
-  const [outcome] = await (resource.usesLog ? broker.append([outgoing]) : broker.send([outgoing]));
+  const [outcome] = await (resource.usesLog
+    ? broker.append([outgoing])
+    : broker.send([outgoing], { form: 'send' }));
   if (outcome !== undefined && 'error' in outcome) throw outcome.error;
   return outcome?.id ?? '';
 }

@@ -5,7 +5,6 @@ import type { Delivery } from '../../../core/queue-types.ts';
 import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.ts';
 import { DeliveryLoop } from '../../kit/delivery/delivery-loop.ts';
 import { channelOf } from '../mapping/queue-channel.ts';
-import { move } from '../../kit/delivery/move.ts';
 import { AMQP_LIMITS } from '../config.ts';
 import type { ConnectionContext } from '../connection/context.ts';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.ts';
@@ -23,7 +22,7 @@ const WINDOW = 200;
 const WINDOW_BYTES = 8 * 2 ** 20;
 
 /** A full queue does what it does for a client's publish. Waiting would hold up the other exchanges of the virtual host. */
-const NO_WAITING = { whenFull: 'overflow', whenRefused: 'skip', quotas: 'pass' } as const;
+const NO_WAITING = { form: 'due', allOrNothing: false, onlyAsLeader: true } as const;
 
 export type DueContext = Pick<
   ConnectionContext,
@@ -161,8 +160,8 @@ async function store(
     const appends = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
     const sends = some.filter(({ type }) => type !== 'stream').map(copyFor);
     const outcomes = await (isLast && isHeld
-      ? move(broker, { ...NO_WAITING, deliveries: [delivery], sends, appends })
-      : broker.send(sends, { append: appends, quotas: NO_WAITING.quotas }));
+      ? broker.send(sends, { ...NO_WAITING, acks: [delivery], append: appends })
+      : broker.send(sends, { form: 'checked-send', append: appends }));
     for (const outcome of outcomes) if (!outcome.ok) refusals.push(outcome.error);
   }
   return refusals;

@@ -80,7 +80,7 @@ export class Firehose implements Tracer {
     const bytes = (message.body.length + origin.bytes.length) * queues.length;
     this.#pendingBytes += bytes;
     try {
-      await ownBrokerOf(this.#context).send(copies(false), { append: copies(true) });
+      await ownBrokerOf(this.#context).send(copies(false), { form: 'send', append: copies(true) });
     } finally {
       this.#pendingBytes -= bytes;
     }

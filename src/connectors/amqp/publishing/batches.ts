@@ -55,7 +55,7 @@ class Batch {
 }
 
 /** RabbitMQ hands a message to a waiting consumer before the disk has it, and confirms it when the disk does. */
-const EARLY = { early: true, quotas: 'pass' } as const;
+const EARLY = { form: 'checked-send', early: true } as const;
 
 /**
  * Stores the routed publishes of one connection, and confirms them. All publishes of one socket read go to the broker in one call. While
@@ -182,20 +182,26 @@ export class Batches {
   }
 
   #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { openSender, placement } = this.#host;
+    const { openSender } = this.#host;
     const direct = this.#router.grant;
-    const grant =
-      commit === undefined ? ((this.#sender ??= openSender?.(this.#host, direct)) ?? direct) : direct;
-    const isMove = this.#passesAlarm;
-    if (commit === undefined && events.length === 0 && !isMove) return grant.send(messages, EARLY);
+    if (commit !== undefined) {
+      const { acks } = commit;
+      const source =
+        acks.length > 0 ? ({ form: 'transaction', acks } as const) : ({ form: 'checked-send' } as const);
+      return direct.send(messages, {
+        ...source,
+        append: withoutDeletedStreams(this.#host, events),
+        allOrNothing: true,
+      });
+    }
+    const grant = (this.#sender ??= openSender?.(this.#host, direct)) ?? direct;
+    const passesAlarm = this.#passesAlarm;
+    if (events.length === 0 && !passesAlarm) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
-    // On a single node, a lease ends only when its message is removed, and acknowledging that message is no error.
-    const options =
-      commit === undefined
-        ? { append, isMove }
-        : { append, allOrNothing: true, acks: commit.acks, needsValidAcks: placement.isPartitioned };
     // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
-    return grant.send(messages, this.#host.isMoving === undefined ? { ...options, quotas: 'pass' } : options);
+    if (this.#host.isMoving !== undefined)
+      return grant.send(messages, { form: passesAlarm ? 'shovel' : 'send', append });
+    return grant.send(messages, { form: passesAlarm ? 'leaving-send' : 'checked-send', append });
   }
 
   /** Writes the acks and nacks of a batch, and goes on with the next held one. */

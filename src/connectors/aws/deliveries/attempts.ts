@@ -1,4 +1,4 @@
-import { move, requireStored } from '../../kit/delivery/move.ts';
+import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
 import { postError, type PostResult } from '../../../transport/outgoing/post-events.ts';
 import { topicResource } from '../shared/access/requirements.ts';
 import { servicesOfKey } from '../shared/calls/in-process-call.ts';
@@ -51,12 +51,7 @@ function replaceDelivery(
   { services, delivery }: Job,
   message: OutgoingMessage,
 ): Promise<readonly SendOutcome[]> {
-  return move(services.broker, {
-    deliveries: [delivery],
-    sends: [message],
-    whenFull: 'overflow',
-    whenRefused: 'keep',
-  });
+  return services.broker.send([message], { ...WORKER_MOVE, acks: [delivery] });
 }
 
 async function sendToQueue(job: Job<DeliveryContext>, key: string): Promise<Attempt> {

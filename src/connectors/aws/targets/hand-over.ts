@@ -1,4 +1,4 @@
-import { move, requireStored } from '../../kit/delivery/move.ts';
+import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
 import { Slice } from '../../../base/slices.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
@@ -131,9 +131,11 @@ async function store(
   }
   const sends = planned.map(({ message }) => message);
   const replace = (messages: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
-    move(broker, { deliveries, sends: messages, appends: append, whenFull: 'overflow', whenRefused: 'keep' });
+    broker.send(messages, { ...WORKER_MOVE, acks: deliveries, append });
   const isMove = deliveries.length > 0;
-  const outcomes = await (isMove ? replace(sends) : broker.send(sends, { append, together: true }));
+  const outcomes = await (isMove
+    ? replace(sends)
+    : broker.send(sends, { form: 'send', append, together: true }));
   if (outcomes.every(({ ok }) => ok)) return;
   // A queue that refuses its message, for example because it has just been deleted, is treated like any failing target.
   // A move is refused as a whole and keeps its deliveries, so all its payloads take the way through the delivery queue.
@@ -146,5 +148,5 @@ async function store(
       await ensureDeliveryQueue(broker, direct.queue);
     refused.push(direct === undefined ? message : queued(services, direct));
   }
-  requireStored(await (isMove ? replace(refused) : broker.send(refused)));
+  requireStored(await (isMove ? replace(refused) : broker.send(refused, { form: 'send' })));
 }

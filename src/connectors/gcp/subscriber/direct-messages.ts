@@ -65,7 +65,7 @@ export async function restoreDirectMessages(
     return [{ channel, id, body, origin: { protocol: GCP_PROTOCOL, bytes } }];
   });
   if (messages.length === 0) return;
-  for (const outcome of await broker.send(messages, { allOrNothing: true }))
+  for (const outcome of await broker.send(messages, { form: 'send', allOrNothing: true }))
     if (!outcome.ok) throw outcome.error;
 }
 

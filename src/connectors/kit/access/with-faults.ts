@@ -3,7 +3,8 @@ import type { Commit, CommitResult } from '../../../core/commit-types.ts';
 import type { Faults } from '../../../core/faults/faults.ts';
 import type { LogSubscription, SubscribeRequest } from '../../../core/log-types.ts';
 import type { InjectedFault } from '../../../core/ports/faults.ts';
-import type { Consumer, ConsumeRequest, SendOptions, SendOutcome } from '../../../core/queue-types.ts';
+import type { Consumer, ConsumeRequest, SendOutcome } from '../../../core/queue-types.ts';
+import type { SendOptions } from '../../../core/send-types.ts';
 import { withMethods } from './with-methods.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 
@@ -36,7 +37,7 @@ function faultyCalls(broker: Broker, faults: Faults): FaultyCalls {
       return calls.run(
         { operation: 'send', subjects },
         () =>
-          options?.allOrNothing === true
+          options.allOrNothing === true
             ? broker.send(messages, options)
             : sendEach(broker, faults, messages, options),
         (outcomes) =>
@@ -79,7 +80,7 @@ async function sendEach(
   broker: Broker,
   { calls }: Faults,
   messages: readonly OutgoingMessage[],
-  options: SendOptions | undefined,
+  options: SendOptions,
 ): Promise<readonly SendOutcome[]> {
   const errors = messages.map(({ channel, id }) =>
     calls.failEntry('send', { resource: channel, messageId: id }),

@@ -81,7 +81,8 @@ class Rig {
   }
 
   async send(...bodies: readonly string[]): Promise<void> {
-    for (const body of bodies) await this.broker.send([{ channel: QUEUE, body: Buffer.from(body) }]);
+    for (const body of bodies)
+      await this.broker.send([{ channel: QUEUE, body: Buffer.from(body) }], { form: 'send' });
     await idle();
   }
 

@@ -1,6 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
 import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
-import { move } from './move.ts';
 import { applyOutcome } from './outcome.ts';
 
 async function holding() {
@@ -9,7 +8,9 @@ async function holding() {
   await partitions.queue('refusing', 1, { maxLength: 1, overflow: 'reject' });
   await partitions.queue('dropping', 1, { maxLength: 1, overflow: 'drop-head' });
   const broker = partitions.at(1);
-  await broker.send([message('source', 'new'), message('refusing', 'old'), message('dropping', 'old')]);
+  await broker.send([message('source', 'new'), message('refusing', 'old'), message('dropping', 'old')], {
+    form: 'send',
+  });
   const take = (name: string) =>
     broker.receive({ channel: named(name), max: 9, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
   const deliveries = await take('source');
@@ -20,6 +21,11 @@ async function holding() {
     broker.settle({ tokens: deliveries, settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
   return { broker, deliveries, bodiesIn, isHeld, endLease };
 }
+
+const FORMS = {
+  overflow: { form: 'move', onlyAsLeader: true },
+  wait: { form: 'queue-transfer', mayDrop: [] },
+} as const;
 
 describe('a move', () => {
   it.each([
@@ -33,10 +39,12 @@ describe('a move', () => {
     async (whenFull, whenRefused, target, expected) => {
       const { broker, deliveries, bodiesIn, isHeld } = await holding();
       const sends = [message('open', 'new'), message(target, 'new')];
-      const failure = await move(broker, { deliveries, sends, whenFull, whenRefused }).then(
-        () => undefined,
-        (error: unknown) => error,
-      );
+      const failure = await broker
+        .send(sends, { ...FORMS[whenFull], acks: deliveries, allOrNothing: whenRefused === 'keep' })
+        .then(
+          () => undefined,
+          (error: unknown) => error,
+        );
       expect(failure).toEqual(
         whenFull === 'wait' ? expect.objectContaining({ errorCode: 'no-room' }) : undefined,
       );
@@ -51,11 +59,10 @@ describe('a move', () => {
     async (whenFull) => {
       const { broker, deliveries, bodiesIn, endLease } = await holding();
       await endLease();
-      const moved = move(broker, {
-        deliveries,
-        sends: [message('open', 'new')],
-        whenFull,
-        whenRefused: 'skip',
+      const moved = broker.send([message('open', 'new')], {
+        ...FORMS[whenFull],
+        acks: deliveries,
+        allOrNothing: false,
       });
       await expect(moved).rejects.toMatchObject({ kind: 'lease-lost' });
       expect([await bodiesIn('open'), await bodiesIn('source')]).toEqual([[], ['new']]);

@@ -11,7 +11,7 @@ it.each(['full', 'missing'])(
     await p.queue('q', 1);
     await p.queue('full', 1, { maxLength: 1, overflow: 'reject' });
     const broker = p.at(1);
-    await broker.send([message('q', 'a'), message('full', 'b')]);
+    await broker.send([message('q', 'a'), message('full', 'b')], { form: 'send' });
     const channel = named('q');
     const deliveries = await broker.receive({
       channel,

@@ -3,7 +3,7 @@ import type { Broker } from '../../../core/broker-api.ts';
 import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.ts';
 import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
 import { BrokerError } from '../../../core/errors.ts';
-import { move, requireStored } from './move.ts';
+import { WORKER_MOVE, requireStored } from './move.ts';
 import { requeue } from '../../../core/lease-ends.ts';
 
 /** The delay before a message is delivered again after its dead letter could not be stored. */
@@ -99,14 +99,7 @@ async function deadLetter(
 ): Promise<void> {
   try {
     const copy = { ...decision.message, provenance: keptBySender(asSideCopy(decision.message.provenance)) };
-    requireStored(
-      await move(broker, {
-        deliveries: [delivery],
-        sends: [copy],
-        whenFull: 'overflow',
-        whenRefused: 'keep',
-      }),
-    );
+    requireStored(await broker.send([copy], { ...WORKER_MOVE, acks: [delivery] }));
   } catch (error) {
     if (BrokerError.from(error).kind === 'lease-lost') return;
     decision.onRefused(error);

@@ -184,7 +184,7 @@ export class KubeMqMapping implements Mapping {
     }
     this.#parts.context.requireQueueName(channel);
     const policy = expiresAt === 0 ? undefined : { expirationMs: Math.max(expiresAt - clock.now(), 0) };
-    const [outcome] = await broker.send([{ ...outgoing, policy }], { createMissing: true });
+    const [outcome] = await broker.send([{ ...outgoing, policy }], { form: 'send', createMissing: true });
     if (outcome?.ok === false) throw outcome.error;
   }
 

@@ -6,7 +6,7 @@ import { BrokerError } from '../../../core/errors.ts';
 import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
 import type { QueueSettings, LeaseToken } from '../../../core/queue-types.ts';
 import type { Change, RegistryView } from '../../../core/registry/types.ts';
-import { move, requireStored } from '../../kit/delivery/move.ts';
+import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
 import type { MqttConfig } from '../config.ts';
 import { keyOf, PREFIX, QUEUE_KIND } from '../topics/names.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
@@ -54,13 +54,7 @@ export class Queues {
 
   /** Stores the copy and acknowledges the delivery atomically. */
   async move(delivery: LeaseToken, copy: OutgoingMessage): Promise<void> {
-    const outcomes = await move(this.#broker, {
-      deliveries: [delivery],
-      sends: [copy],
-      whenFull: 'overflow',
-      whenRefused: 'keep',
-      quotas: 'pass',
-    });
+    const outcomes = await this.#broker.send([copy], { ...WORKER_MOVE, form: 'due', acks: [delivery] });
     requireStored(outcomes);
   }
 

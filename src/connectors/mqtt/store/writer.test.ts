@@ -10,7 +10,7 @@ it('fails only the write of a batch whose lease has ended, and keeps the order o
     broker.receive({ channel: named(name), max: 9, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
   const bodiesIn = async (name: string) =>
     (await take(name)).map((one) => Buffer.from(one.message.body).toString());
-  await broker.send([message('source', 'ended'), message('source', 'held')]);
+  await broker.send([message('source', 'ended'), message('source', 'held')], { form: 'send' });
   const [ended, held] = await take('source');
   await broker.settle({ tokens: [ended!], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
 

@@ -3,7 +3,7 @@ import type { Broker } from '../../../core/broker-api.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
-import { move } from '../../kit/delivery/move.ts';
+import type { SendOptions } from '../../../core/send-types.ts';
 import { STATE_CHANNEL } from '../topics/names.ts';
 import { type StateMap, deleteState } from './state-map.ts';
 
@@ -11,8 +11,6 @@ import { type StateMap, deleteState } from './state-map.ts';
 const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
 /** Writes are joined up to this size, with shared content counted once, so that a batch stays a small part of the write backlog. */
 const JOINED_BYTES_MAX = 4 * 1024 * 1024;
-/** A full or missing queue treats a moved copy as it treats a published one. */
-const AS_PUBLISHED = { whenFull: 'overflow', whenRefused: 'skip', isForClient: true } as const;
 
 /** Messages and acknowledgements that are stored in one journal entry, unless they are more than one send takes. */
 export interface Write {
@@ -151,18 +149,19 @@ export class Writer {
     if (hasState) await this.#state.prepare();
     if (messages.length + appends.length === 0) return;
     const broker = this.#broker;
-    const options = { isMove: writes.every(freesSpace), isShared: true, quotas: 'pass' } as const;
+    const form = writes.every(freesSpace) ? 'shared-move' : 'shared-send';
     let from = 0;
     do {
       const sends = partOf(messages, from);
       from += sends.length;
       const isLast = from === messages.length;
       const append = isLast ? appends.filter(({ channel }) => broker.logStats(channel) !== undefined) : [];
-      const sent =
-        isLast && acks.length > 0
-          ? move(broker, { ...options, ...AS_PUBLISHED, deliveries: acks, sends, appends: append })
-          : broker.send(sends, { ...options, append });
-      this.#check(sends, await sent);
+      // Events alone go to the partition of their log, which another node may lead.
+      const options: SendOptions =
+        sends.length + acks.length === 0
+          ? { form: 'checked-send', append }
+          : { form, acks: isLast ? acks : [], append };
+      this.#check(sends, await broker.send(sends, options));
     } while (from < messages.length);
   }
 

@@ -23,7 +23,7 @@ import { makeMoveTarget } from '../queues/move-target.ts';
 import { takingFrom } from '../../../transport/net/consumer-connection.ts';
 import { reportRefused } from '../refused-sends.ts';
 import { requireNeeds } from '../../kit/access/declarations.ts';
-import { move, requireStored } from '../../kit/delivery/move.ts';
+import { requireStored } from '../../kit/delivery/move.ts';
 import { NATIVE_RIGHTS } from '../rights.ts';
 import { causeOfClose } from '../../../transport/net/close-cause.ts';
 import { holderOf, type Holder } from '../../../base/memory/holder.ts';
@@ -246,13 +246,12 @@ class StreamSession {
     if (held === undefined || message === undefined) return;
     try {
       requireQueueNames(this.#service, message);
-      const outcomes = await move(this.#service.broker, {
-        deliveries: [held.delivery],
-        sends: [outgoingQueueMessage(message)],
+      const outcomes = await this.#service.broker.send([outgoingQueueMessage(message)], {
+        form: 'move',
+        acks: [held.delivery],
         createMissing: true,
-        whenFull: 'overflow',
-        whenRefused: 'keep',
-        isForClient: true,
+        allOrNothing: true,
+        onlyAsLeader: false,
       });
       requireStored(outcomes);
       this.#service.counters.messages_sent++;

@@ -71,7 +71,7 @@ function store(
   outgoing: readonly OutgoingMessage[],
 ): Promise<readonly SendOutcome[]> {
   const send = (part: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
-    broker.send(part, { createMissing: true, quotas: 'each' });
+    broker.send(part, { form: 'independent-sends', createMissing: true });
   const size = NATIVE_LIMITS.storedAtOnceMax;
   if (outgoing.length <= size) return send(outgoing);
   const parts = Array.from({ length: Math.ceil(outgoing.length / size) }, (_, i) =>

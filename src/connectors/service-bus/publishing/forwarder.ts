@@ -14,7 +14,7 @@ import { checkSend } from './checks.ts';
 import { deadLetterTo, inBatches, type Sending } from './outgoing.ts';
 import { sendAll } from './publisher.ts';
 import type { Router } from './router.ts';
-import { move, requireStored } from '../../kit/delivery/move.ts';
+import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
 
 const HOPS_MAX = 4;
 
@@ -119,14 +119,7 @@ export class Forwarder {
     const batches = inBatches(sends);
     if (batches.length > 1) await Promise.all(batches.slice(0, -1).map((batch) => sendAll(ownBroker, batch)));
     const deliveries = [{ channel, sequence, attempt, report }];
-    requireStored(
-      await move(ownBroker, {
-        deliveries,
-        sends: batches.at(-1) ?? [],
-        whenFull: 'overflow',
-        whenRefused: 'keep',
-      }),
-    );
+    requireStored(await ownBroker.send(batches.at(-1) ?? [], { ...WORKER_MOVE, acks: deliveries }));
   }
 }
 

@@ -296,7 +296,7 @@ export async function sendAll(
   sends: readonly OutgoingMessage[],
 ): Promise<readonly SendResult[]> {
   if (sends.length === 0) return [];
-  return (await broker.send(sends, { allOrNothing: true })).map((outcome) => {
+  return (await broker.send(sends, { form: 'send', allOrNothing: true })).map((outcome) => {
     if (!outcome.ok) throw outcome.error;
     return outcome;
   });

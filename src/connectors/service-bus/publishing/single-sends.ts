@@ -44,7 +44,7 @@ export class SingleSends {
 
 async function store({ broker, sends, answers }: Batch): Promise<void> {
   try {
-    const outcomes = await broker.send(sends);
+    const outcomes = await broker.send(sends, { form: 'send' });
     outcomes.forEach((outcome, i) =>
       outcome.ok ? answers[i]?.resolve(outcome) : answers[i]?.reject(outcome.error),
     );

@@ -21,7 +21,7 @@ import { BrokerError } from '../../errors.ts';
 import { notLeader } from '../../ports/leadership.ts';
 import type { Admission } from '../../queue/enqueue/admission.ts';
 import { sizeOf } from '../../queue/enqueue/batch-size.ts';
-import { amended, FORMS } from '../../queue/enqueue/forms.ts';
+import { FORMS } from '../../queue/enqueue/forms.ts';
 import { isBatchLog, type BatchLog, type EventLog } from '../event-log.ts';
 import { countLogDrops } from '../log-drops.ts';
 import { appendBatch, isRepeat } from './batch-appends.ts';
@@ -94,7 +94,7 @@ export class BatchService implements BatchLogs {
     else {
       // A repeat of a stored batch passes the quotas, because its producer must learn that the batch is stored.
       const passesQuotas = this.#core.storageQuotas !== undefined && isRepeat(log, batch);
-      const form = passesQuotas ? amended(FORMS.send, 'quota-checked') : FORMS.send;
+      const form = passesQuotas ? FORMS['checked-send'] : FORMS.send;
       const batches = [batch];
       this.#admission.admit(form, sizeOf(batches), batches, undefined);
       requireIndexRoom(this.#core, log);

@@ -92,7 +92,7 @@ describe('index pages', () => {
     broker.setFanOut(LOG, [{ queue: QUEUE }]);
     for (let from = 1; from < 200; from += 20) {
       await append(broker, textsOf(from, from + 20));
-      await broker.send([{ channel: filler, body: Buffer.alloc(50_000) }]);
+      await broker.send([{ channel: filler, body: Buffer.alloc(50_000) }], { form: 'send' });
     }
     await drain(broker, filler);
     await drain(broker, QUEUE, 70);

@@ -16,7 +16,7 @@ import { awaitsDeadLetter, countOffsets, cutRuns, doneRun, type Window } from '.
 const STEP = { offsets: 1_000, bytes: 2 ** 20 };
 
 export interface DeadLetterParts extends LogSource {
-  readonly appends: Pick<Appends, 'along'>;
+  readonly appends: Pick<Appends, 'prepare'>;
   readonly admission: Admission;
   /** The dead letters since the start, for each log that has had a window. */
   readonly deadLetterCounts: Map<string, number>;
@@ -95,7 +95,7 @@ function transfer(
   messages: readonly OutgoingMessage[],
 ): Promise<void> {
   const admitted = admission.admit(FORMS['window-dead-letter'], sizeOf(messages), messages, undefined);
-  const events = appends.along(messages, admitted);
+  const events = appends.prepare(messages, admitted);
   const finished = runs.map(doneRun);
   const acks = { durable: true, write: (w: EntryWriter) => source.write(w, finished) };
   // The entry must follow the record that gave these offsets up.

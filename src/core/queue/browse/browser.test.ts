@@ -30,7 +30,10 @@ async function filled(options: Parameters<typeof Partitions.open>[0] = {}): Prom
     p.queue('far', 2),
     p.queue('memory', 1, { durable: false }),
   ]);
-  await p.at(1).send(['a', 'b', 'c'].map((body) => message('q', body)));
+  await p.at(1).send(
+    ['a', 'b', 'c'].map((body) => message('q', body)),
+    { form: 'send' },
+  );
   return p;
 }
 
@@ -39,14 +42,13 @@ describe('browse', () => {
     const p = await Partitions.open({ peekBytesMax: 0 });
     await Promise.all([p.queue('q', 1, { subChannelMarks: ['.g.'], maxPriority: 3 }), p.queue('other', 1)]);
     const numbers = Array.from({ length: 1000 }, (_, i) => i);
-    await p
-      .at(1)
-      .send(
-        numbers.flatMap((i) => [
-          message(`q.g.${i % 7}`, String(i), { priority: i % 4 }),
-          message('other', 'x'),
-        ]),
-      );
+    await p.at(1).send(
+      numbers.flatMap((i) => [
+        message(`q.g.${i % 7}`, String(i), { priority: i % 4 }),
+        message('other', 'x'),
+      ]),
+      { form: 'send' },
+    );
     const isKept = (i: number): boolean => i < 5 || i % 333 === 0;
     await take(
       p,
@@ -58,7 +60,7 @@ describe('browse', () => {
 
   it('tells ready, delayed and in-flight messages apart, and keeps to its byte limit', async () => {
     const p = await filled();
-    await p.at(1).send([message('q', 'later', { policy: { delayMs: 1000 } })]);
+    await p.at(1).send([message('q', 'later', { policy: { delayMs: 1000 } })], { form: 'send' });
     await p.take('q', 1);
     const states = await Promise.all([browse(p), browse(p, 'delayed'), browse(p, 'in-flight')]);
     expect(states.map((found) => found.map(text))).toEqual([['b', 'c'], ['later'], ['a']]);
@@ -74,7 +76,10 @@ describe('a move of leased messages', () => {
     const p = await Partitions.open();
     const settings = { subChannelMarks: ['.g.'] };
     await Promise.all([p.queue('q', 1, settings), p.queue(to, to === 'near' ? 1 : 2, settings)]);
-    await p.at(1).send(['a', 'b'].map((body) => message('q.g.x', body)));
+    await p.at(1).send(
+      ['a', 'b'].map((body) => message('q.g.x', body)),
+      { form: 'send' },
+    );
     const settlement = { kind: 'move', channel: named(`${to}.g.x`) } as const;
     await p.at(1).settle({ tokens: await p.take('q'), settlement, durable: true });
     expect((await p.of(to).peek(named(to), 10)).map((one) => one.channel)).toEqual([

@@ -98,12 +98,12 @@ export class CommitPlanner {
     const { batchMax } = this.#core.limits;
     if (Math.max(settlements.length, cancellations.length, states.length) > batchMax)
       throw new TooLarge(`A commit may contain at most ${batchMax} changes of each kind`);
-    // Check the quota for group states as for a move without a named source, which is refused only at twice the limit. A
-    // consumer may need to store a state in order to go on.
+    // Group states name no source, so a quota refuses them only at twice its limit. A consumer may need to store a state in
+    // order to go on.
     const stateTargets = states.flatMap(({ lock, bytes }) =>
       bytes === undefined ? [] : [{ channel: lock.group }],
     );
-    const overQuota = admission.quotaRefusal(FORMS.shovel, stateTargets);
+    const overQuota = admission.quotaRefusal(FORMS.commit, stateTargets);
     if (overQuota !== undefined) throw overQuota;
     const contents: OutgoingMessage[] = [...sends];
     for (const { token, replacement, outcome } of settlements)
@@ -111,7 +111,7 @@ export class CommitPlanner {
         contents.push({ ...replacement, channel: token.channel });
     for (const { lock, bytes } of states)
       if (bytes !== undefined) contents.push({ channel: lock.group, body: bytes });
-    if (contents.length === 0) return admission.admitStored(FORMS.move);
+    if (contents.length === 0) return admission.admitStored(FORMS.settlement);
     return admission.admit(formOfCommit(commit), sizeOf(contents), sends, settlements[0]?.token.channel);
   }
 

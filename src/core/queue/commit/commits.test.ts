@@ -52,14 +52,17 @@ describe('a commit', () => {
     const { broker, journal } = await opened();
     const sends = [{ ...message('a'), dedupId: 'once' }];
     journal.faults.failNextGroup = new BrokerError('unavailable', 'The disk is full');
-    const [original, commit] = await Promise.allSettled([broker.send(sends), broker.commit({ sends })]);
+    const [original, commit] = await Promise.allSettled([
+      broker.send(sends, { form: 'send' }),
+      broker.commit({ sends }),
+    ]);
     expect(original.status).toBe('rejected');
     expect(commit).toMatchObject({ value: { sent: [{ duplicate: false }] } });
   });
 
   it('passes a resource alarm only without new content', async () => {
     const { broker, journal, lockOf, receive } = await opened();
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     const lock = await lockOf('a');
     const [token] = await receive(lock);
     journal.faults.lowSpace = true;
@@ -70,7 +73,7 @@ describe('a commit', () => {
 
   it('uses the room for moves only if it settles a message', async () => {
     const { broker, journal, lockOf, receive } = await opened();
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     const [token] = await receive(await lockOf('a'));
     journal.faults.lowSpace = true;
     journal.faults.moveRoomBytes = 1000;
@@ -82,7 +85,7 @@ describe('a commit', () => {
 
   it('shows its state only once that is durable, and is whole in a snapshot taken before', async () => {
     const { broker, journal, lockOf, receive } = await opened();
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     const lock = await lockOf('a');
     const [token] = await receive(lock);
     journal.faults.holdCommits = true;
@@ -138,7 +141,7 @@ describe('group locks', () => {
 
   it('gives the next holder the messages that were being read when the lock ended', async () => {
     const { broker, lockOf, receive } = await opened();
-    await broker.send([message('a'), message('b', 'x'.repeat(200_000))]);
+    await broker.send([message('a'), message('b', 'x'.repeat(200_000))], { form: 'send' });
     const lock = await lockOf('a');
     const reading = expect(receive(lock)).rejects.toMatchObject({ kind: 'lease-lost' });
     void broker.groupLocks.release(lock);
@@ -166,11 +169,11 @@ describe('group locks', () => {
       const ids = Array.from({ length: groups }, (_, i) => i);
       steps = 0;
       const acquiring = ids.map(() => broker.groupLocks.acquire(next));
-      for (const id of ids) await broker.send([message(id)]);
+      for (const id of ids) await broker.send([message(id)], { form: 'send' });
       const locks = (await Promise.all(acquiring)).map((lock) => lock!);
       for (const lock of locks) await receive(lock);
       const receiving = locks.map((lock) => receive(lock, 1000));
-      for (const id of ids) await broker.send([message(id)]);
+      for (const id of ids) await broker.send([message(id)], { form: 'send' });
       expect((await Promise.all(receiving)).flat()).toHaveLength(groups);
       for (const id of ids) expect((await browse(group(id))).messages).toHaveLength(2);
       for (let after: number | undefined = 0; after !== undefined;)

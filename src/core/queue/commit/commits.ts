@@ -143,7 +143,7 @@ export class Commits {
     const { enqueuer, executor } = this.#parts;
     const outcomes = enqueuer.admitAll(sends, plan.admitted);
     const source = new CommitEntry(this.#core, plan, () => this.#pending--);
-    const execution = executor.begin({ outcomes, source, bytes: plan.admitted.bytes });
+    const execution = executor.begin(plan.admitted, { outcomes, source, storedBytes: 0 });
     enqueuer.storeAll(sends, execution, this.#core.clock.now());
     // Copied now, because the outcome of a message changes if its queue is deleted before it arrives.
     const sent = [...outcomes] as SendResult[];

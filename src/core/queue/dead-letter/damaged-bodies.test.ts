@@ -38,7 +38,7 @@ async function damagedStore(
 function queueWith(settings: Partial<QueueSettings> = {}, channel = QUEUE) {
   return async (broker: OpenBroker): Promise<void> => {
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
-    await broker.send(messagesFor(channel));
+    await broker.send(messagesFor(channel), { form: 'send' });
   };
 }
 
@@ -199,7 +199,7 @@ describe('a message whose stored bytes have changed', () => {
     async (repaired) => {
       const store = await damagedStore(async (broker) => {
         await queueWith()(broker);
-        await broker.send([{ channel: QUEUE, body: Buffer.from('later') }]);
+        await broker.send([{ channel: QUEUE, body: Buffer.from('later') }], { form: 'send' });
       }, 'pay=999');
       if (repaired) {
         await repairStore(STORE_DIRECTORY, { apply: true, files: store.disk.boot() });
@@ -216,9 +216,9 @@ describe('a message whose stored bytes have changed', () => {
     const store = new SimulatedStore({ extentBytes: 64 << 10, limits: { cleanBytesPerRound: 0 } });
     const first = await store.start();
     await queueWith()(first);
-    await first.send([{ channel: QUEUE, body: Buffer.alloc(100_000) }]);
+    await first.send([{ channel: QUEUE, body: Buffer.alloc(100_000) }], { form: 'send' });
     const [path = ''] = store.paths('segment-');
-    await first.send([{ channel: QUEUE, body: Buffer.from('later') }]);
+    await first.send([{ channel: QUEUE, body: Buffer.from('later') }], { form: 'send' });
     await first.close();
     await store.disk.boot().remove(path);
     expect(await drain(await store.start(), QUEUE)).toEqual(['\0'.repeat(100_000), 'later']);
@@ -232,7 +232,7 @@ describe("a group's state whose stored bytes have changed", () => {
   /** One entry parks a message with new content, and sets the state. */
   async function fill(broker: OpenBroker): Promise<void> {
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { subChannelMarks: ['.g.'] } }]);
-    await broker.send([{ channel: request.group, body: Buffer.from('old') }]);
+    await broker.send([{ channel: request.group, body: Buffer.from('old') }], { form: 'send' });
     const lock = (await broker.groupLocks.acquire(request))!;
     const [token] = await broker.receive({ channel: QUEUE, lock, max: 1, waitMs: 0, dispatchMode });
     await broker.commit({

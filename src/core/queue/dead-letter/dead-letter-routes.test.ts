@@ -13,7 +13,7 @@ it('warns of a missing dead-letter router only after the connectors have had tim
   const channel = 'retry' as ChannelName;
   const settings = { deadLetter: { target: { route: 'late:x' }, reasons: ['expired'] } } as const;
   await broker.change([{ do: 'create-queue', channel, settings }]);
-  await broker.send([{ channel, body: Buffer.from('1'), policy: { expirationMs: 100 } }]);
+  await broker.send([{ channel, body: Buffer.from('1'), policy: { expirationMs: 100 } }], { form: 'send' });
   clock.advance(5_000);
   expect(warn).not.toHaveBeenCalled();
   clock.advance(30_000);
@@ -32,7 +32,10 @@ it('trims the same message again if its dead letter could not be moved, and no n
     { do: 'create-queue', channel, settings: { maxLength: 2, overflow: 'drop-head', deadLetter } },
     { do: 'create-queue', channel: dead, settings: {} },
   ]);
-  await broker.send(['1', '2', '3'].map((body) => ({ channel, body: Buffer.from(body) })));
+  await broker.send(
+    ['1', '2', '3'].map((body) => ({ channel, body: Buffer.from(body) })),
+    { form: 'send' },
+  );
   broker.registerRouter('late', () => [{ channel: dead }]);
   clock.advance(5_000);
   await vi.waitUntil(() => broker.queueStats(dead)?.ready === 1);

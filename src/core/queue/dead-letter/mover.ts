@@ -11,8 +11,8 @@ import type { EnqueueRecord } from '../../records/records.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import { TAKEN_SUFFIX } from '../../group-names.ts';
 import type { Admission } from '../enqueue/admission.ts';
-import { NO_IDS, PassedOn } from '../enqueue/acceptance.ts';
-import type { Destination } from '../enqueue/admitted-batch.ts';
+import { NO_IDS, type Acceptance } from '../enqueue/acceptance.ts';
+import type { AdmittedBatch, Destination } from '../enqueue/admitted-batch.ts';
 import type { Execution, Executor } from '../enqueue/execution.ts';
 import { leavingAtOnce, type Picked } from '../enqueue/picked-source.ts';
 import type { ImmediateSource } from '../enqueue/plan.ts';
@@ -40,7 +40,7 @@ export interface MoveOrder extends Pick<TakeOrder, 'replacement' | 'priority' | 
   readonly keepExpiry: boolean;
   /** Whether the message keeps its own delivery limit. */
   readonly keepLimit: boolean;
-  readonly form: 'move' | 'take' | 'dead-letter' | 'redrive';
+  readonly form: 'settlement' | 'take' | 'dead-letter' | 'redrive';
   /** The message keeps the number of its deliveries and the time of the first, and a late acknowledgement still finds it. */
   readonly redrive?: boolean;
   /** For message events: why it is dead-lettered, or else who moves it. */
@@ -233,9 +233,9 @@ export class Mover {
     const sequence = this.#core.queues.table.sequence(slot);
     // On the way to another partition, the envelope carries the number of deliveries.
     const isLocal = destination.address === undefined;
-    const arrival = new PassedOn(destination.queue, 'move', NO_IDS);
+    const arrival = destination.admitted.passOn(destination.queue, 'move', NO_IDS);
     const enqueued = this.#recordFor(destination, handling, 'deferred');
-    this.#begin([arrival], undefined, 0).transfer(from, arrival, enqueued, {
+    this.#begin(destination.admitted, [arrival], undefined, 0).transfer(from, arrival, enqueued, {
       deliveries: isLocal ? (handling.deliveries ?? 0) : 0,
       onDoubt: () => this.#channels.outboxPort?.doubt(destination.queue),
     });
@@ -249,10 +249,10 @@ export class Mover {
     const { queue: target } = destination;
     const { body } = new MessageView(encoded, this.#core.translators);
     const message: EncodedMessage = { channel: target.name, body, encoded };
-    const arrival = new PassedOn(target, 'move', NO_IDS);
+    const arrival = destination.admitted.passOn(target, 'move', NO_IDS);
     // A copy in memory needs no entry, so the removal goes into the deferred batch, as that of an acknowledgement does.
     const source = isDurable(target) ? leavingAtOnce(this.#core, from) : undefined;
-    const execution = this.#begin([arrival], source, encoded.length);
+    const execution = this.#begin(destination.admitted, [arrival], source, encoded.length);
     execution.store(arrival, this.#recordFor(destination, handling, 'main'), message, undefined);
     expectCopy(this.#core, arrival.slot, handling.provenance);
     execution.finish(undefined, undefined);
@@ -263,8 +263,13 @@ export class Mover {
   }
 
   /** Begins an execution, and registers its arrivals as pending, so that calls which report counts wait for them. */
-  #begin(arrivals: readonly PassedOn[], source: ImmediateSource | undefined, bytes: number): Execution {
-    const execution = this.#executor.begin({ outcomes: [...arrivals], source, bytes });
+  #begin(
+    admitted: AdmittedBatch,
+    arrivals: readonly Acceptance[],
+    source: ImmediateSource | undefined,
+    bytes: number,
+  ): Execution {
+    const execution = this.#executor.begin(admitted, { outcomes: [...arrivals], source, storedBytes: bytes });
     for (const { queue } of arrivals) this.#underWay.left(queue.groupedQueue);
     execution.onDurable = () => {
       for (const { queue, slot, origin } of arrivals) {
@@ -286,12 +291,13 @@ export class Mover {
       const queue = address?.outbox ?? admitted.queueFor(copy.channel);
       return {
         copy,
-        destination: { queue, address },
-        arrival: new PassedOn(queue, copy.isSpare ? 'spare' : 'route', NO_IDS),
+        destination: { admitted, queue, address },
+        arrival: admitted.passOn(queue, copy.isSpare ? 'spare' : 'route', NO_IDS),
       };
     });
     const arrivals = planned.map(({ arrival }) => arrival);
     const execution = this.#begin(
+      admitted,
       arrivals,
       leavingAtOnce(this.#core, from),
       view.payload.length * copies.length,

@@ -72,7 +72,7 @@ describe('a time to live that ends before the message is durable', () => {
     return {
       broker,
       send: async () => {
-        await made(broker.send([brief]));
+        await made(broker.send([brief], { form: 'send' }));
       },
     };
   }
@@ -97,7 +97,7 @@ describe('a time to live that ends before the message is durable', () => {
 describe('bodies that have to be read', () => {
   it('reach receives, consumers and peeks in order', async () => {
     const { broker } = await cold();
-    await broker.send([message('1'), message('2'), message('3')]);
+    await broker.send([message('1'), message('2'), message('3')], { form: 'send' });
     expect(texts(await broker.peek(queue, 2))).toEqual(['1', '2']);
     expect(texts(await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease }))).toEqual([
       '1',
@@ -109,7 +109,7 @@ describe('bodies that have to be read', () => {
 
   it('are requeued uncounted when their receiver cancelled meanwhile', async () => {
     const { broker } = await cold();
-    await broker.send([message('1'), message('2')]);
+    await broker.send([message('1'), message('2')], { form: 'send' });
     const gone = new AbortController();
     const receiving = broker.receive({
       channel: queue,
@@ -132,7 +132,7 @@ describe('bodies that have to be read', () => {
     const gone = new AbortController();
     const request = { channel: queue, max: 1, waitMs: 1000, dispatchMode: lease };
     const receiving = broker.receive({ ...request, signal: gone.signal });
-    await broker.send([message('1')]).then(() => gone.abort());
+    await broker.send([message('1')], { form: 'send' }).then(() => gone.abort());
     expect(await receiving).toEqual([]);
     const again = await broker.receive(request);
     expect(again.map((d) => [d.sequence, d.receiveCount])).toEqual([[1, 1]]);
@@ -140,7 +140,7 @@ describe('bodies that have to be read', () => {
 
   it('are requeued when their consumer left, and dropped when their queue was deleted', async () => {
     const { broker } = await cold();
-    await broker.send([message('1')]);
+    await broker.send([message('1')], { form: 'send' });
     const request = {
       channel: queue,
       credit: 1,
@@ -161,7 +161,7 @@ describe('bodies that have to be read', () => {
 
   it('do not overtake a requeued message when credit was taken back meanwhile', async () => {
     const { broker } = await cold();
-    await broker.send([message('1'), message('2')]);
+    await broker.send([message('1'), message('2')], { form: 'send' });
     const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     const got: string[] = [];
     const onDeliveries = (deliveries: readonly Delivery[]): number => got.push(...texts(deliveries));
@@ -181,7 +181,7 @@ describe('bodies that have to be read', () => {
 
   it('are retried later when they cannot be read, without delaying other receivers', async () => {
     const { broker, clock, faults } = await cold();
-    await broker.send([message('1'), message('2')]);
+    await broker.send([message('1'), message('2')], { form: 'send' });
     faults.failNextRead = broken();
     const failed = broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     await expect(failed).rejects.toMatchObject({ kind: 'internal' });
@@ -195,7 +195,7 @@ describe('bodies that have to be read', () => {
 
   it('keep their place and sequence when they cannot be read', async () => {
     const { broker, clock, faults } = await cold();
-    await broker.send([message('1'), message('2')]);
+    await broker.send([message('1'), message('2')], { form: 'send' });
     faults.failNextRead = broken();
     await expect(
       broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease }),
@@ -219,7 +219,7 @@ describe('bodies that have to be read', () => {
     });
     await turn();
     faults.failNextRead = broken();
-    await broker.send([message('1'), message('2')]);
+    await broker.send([message('1'), message('2')], { form: 'send' });
     await turn();
     expect(got).toEqual(['2']);
     clock.advance(30_100);
@@ -229,7 +229,7 @@ describe('bodies that have to be read', () => {
 
   it('are never overtaken in an ordered message group', async () => {
     const { broker, clock, faults } = await cold({ subChannelMarks: ['.g.'] });
-    await broker.send([message('1', 'q.g.a'), message('2', 'q.g.a'), message('other')]);
+    await broker.send([message('1', 'q.g.a'), message('2', 'q.g.a'), message('other')], { form: 'send' });
     faults.failNextRead = broken();
     const failed = broker.receive({
       channel: 'q.g.a' as ChannelName,
@@ -251,11 +251,11 @@ describe('bodies that have to be read', () => {
     });
     await broker.change([{ do: 'create-queue', channel: 'dead' as ChannelName }]);
     broker.registerRouter('r', (rest) => [{ channel: rest as ChannelName }]);
-    await broker.send([message('1')]);
+    await broker.send([message('1')], { form: 'send' });
     const tokens = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     await broker.settle({ tokens, settlement: { kind: 'reject' }, durable: true });
     expect(texts(await broker.peek('dead' as ChannelName, 1))).toEqual(['1']);
-    await broker.send([message('2')]);
+    await broker.send([message('2')], { form: 'send' });
     const more = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     faults.failNextRead = broken();
     await broker.settle({ tokens: more, settlement: { kind: 'reject' }, durable: true });
@@ -268,7 +268,7 @@ describe('settling', () => {
     const { broker, faults } = await cold();
     const memory = 'm' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);
-    await broker.send([message('1'), message('2', memory)]);
+    await broker.send([message('1'), message('2', memory)], { form: 'send' });
     const one = await broker.receive({ channel: queue, max: 1, waitMs: 0, dispatchMode: lease });
     const two = await broker.receive({ channel: memory, max: 1, waitMs: 0, dispatchMode: lease });
     faults.holdCommits = true;
@@ -279,7 +279,7 @@ describe('settling', () => {
     await turn();
     expect(settled).toBe(false);
     faults.holdCommits = false;
-    void broker.send([message('3')]);
+    void broker.send([message('3')], { form: 'send' });
     expect(await settling).toEqual({ refused: [] });
     expect(broker.stats().messages).toBeLessThanOrEqual(1);
   });

@@ -8,11 +8,12 @@ import type { OpenBroker } from '../../broker.ts';
 import { openBroker } from '../../broker.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import { BrokerError } from '../../errors.ts';
-import type { Consumer, ConsumeRequest, Delivery, SendOptions, Settlement } from '../../queue-types.ts';
+import type { Consumer, ConsumeRequest, Delivery, Settlement } from '../../queue-types.ts';
+import type { SendOptions } from '../../send-types.ts';
 
 const channel = 'orders' as ChannelName;
 const other = 'others' as ChannelName;
-const early: SendOptions = { early: true };
+const early: SendOptions = { form: 'send', early: true };
 const text = (delivery: Delivery): string => Buffer.from(delivery.message.body).toString();
 
 /** A broker whose journal commits when the test says so. */
@@ -97,7 +98,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
 
   it.each([
     ['the consumer does not say so', { early: false }, early],
-    ['the sender does not say so', {}, {}],
+    ['the sender does not say so', {}, { form: 'send' } as const],
     ['the consumer has no credit', { credit: 0 }, early],
   ])('do not happen when %s', async (_, more, options) => {
     const consumer = await consume(more);
@@ -141,7 +142,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     expect(got.map(text)).toEqual(['a']);
     await commit();
     await Promise.all(sent);
-    const more = [send('c', {}), send('d')];
+    const more = [send('c', { form: 'send' }), send('d')];
     consumer.grant(1);
     consumer.grant(5);
     expect(got.map(text)).toEqual(['a', 'b']);
@@ -168,7 +169,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
     journal = createMemoryJournal({ faults, peekBytesMax: 300 });
     broker = await openBroker({ journal, clock, log: silentLog });
     await broker.change([{ do: 'create-queue', channel }]);
-    await send('cold', {});
+    await send('cold', { form: 'send' });
     await broker.append([{ channel: 'filler' as ChannelName, body: Buffer.alloc(1000) }], {
       createMissing: true,
     });
@@ -199,7 +200,7 @@ describe('early deliveries, which are dispatched before they are durable', () =>
         meanwhile = got.length - 1;
       },
     });
-    void send('a', {});
+    void send('a', { form: 'send' });
     await commit();
     expect(meanwhile).toBe(0);
     await commit();

@@ -31,7 +31,7 @@ async function send(share: string, count: number): Promise<void> {
     channel,
     body: Buffer.from(`${share}${i}`),
   }));
-  await broker.send(messages);
+  await broker.send(messages, { form: 'send' });
 }
 
 const take = (max: number, waitMs = 0): Promise<readonly Delivery[]> =>
@@ -57,9 +57,10 @@ describe('fair message groups', () => {
 
   it('keep their turn when their message does not fit into a batch', async () => {
     for (const [share, bytes] of Object.entries({ a: 10, b: 5000, c: 10, d: 10 }))
-      await broker.send([
-        { channel: `${queue}.g.${share}` as ChannelName, body: Buffer.alloc(bytes, share) },
-      ]);
+      await broker.send(
+        [{ channel: `${queue}.g.${share}` as ChannelName, body: Buffer.alloc(bytes, share) }],
+        { form: 'send' },
+      );
     const dispatchMode = { kind: 'lease', leaseMs: LEASE_MS } as const;
     const request = { channel: queue, max: 10, maxBytes: 1000, waitMs: 0, dispatchMode };
     const batches: string[] = [];

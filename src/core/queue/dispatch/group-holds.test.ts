@@ -32,6 +32,7 @@ async function rig(...names: string[]) {
   await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { subChannelMarks: ['.g.'] } }]);
   await broker.send(
     names.map((name) => ({ channel: `q.g.${name.charAt(0)}` as ChannelName, body: Buffer.from(name) })),
+    { form: 'send' },
   );
   const tokens = await receive(broker);
   await turn();

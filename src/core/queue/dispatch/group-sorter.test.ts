@@ -34,7 +34,10 @@ async function start(settings: Partial<QueueSettings> = {}, options: MemoryJourn
     register: () => broker.registerTranslator('test', TRANSLATOR),
     send: async (ids: readonly string[]) => {
       for (let i = 0; i < ids.length; i += 1000)
-        await broker.send(ids.slice(i, i + 1000).map((id) => ({ channel, id, body: Buffer.from(id) })));
+        await broker.send(
+          ids.slice(i, i + 1000).map((id) => ({ channel, id, body: Buffer.from(id) })),
+          { form: 'send' },
+        );
     },
     take: (max: number, more: Partial<ReceiveRequest> = {}) =>
       broker.receive({ channel, max, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 }, ...more }),

@@ -38,7 +38,10 @@ function consume(
 }
 
 async function send(broker: OpenBroker, ...bodies: readonly string[]): Promise<void> {
-  await broker.send(bodies.map((body) => ({ channel: QUEUE, body: Buffer.from(body) })));
+  await broker.send(
+    bodies.map((body) => ({ channel: QUEUE, body: Buffer.from(body) })),
+    { form: 'send' },
+  );
   await Promise.resolve();
 }
 

@@ -7,8 +7,8 @@ import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { Queue } from '../state/grouped-queue.ts';
 import type { Origin } from './landing.ts';
 
-/** An accepted message, which is also the result that its sender gets. */
-export class Acceptance implements SendResult {
+/** An accepted message, which is also the result that its sender gets. It takes an `AdmittedBatch` to make one. */
+export abstract class Acceptance implements SendResult {
   readonly ok = true;
   readonly duplicate = false;
   readonly queue: Queue;
@@ -39,9 +39,7 @@ export class Acceptance implements SendResult {
   }
 
   /** A getter, because a field would be stored for every sent message. */
-  get origin(): Origin {
-    return 'sender';
-  }
+  abstract get origin(): Origin;
 
   get channel(): ChannelName {
     return this.queue.name;
@@ -55,17 +53,3 @@ export class Acceptance implements SendResult {
 
 /** For a message whose id nobody reads, and that has no dedup id. */
 export const NO_IDS: Pick<OutgoingMessage, 'id' | 'dedupId'> = {};
-
-/** A message that the broker passes on, for which no sender waits. */
-export class PassedOn extends Acceptance {
-  readonly #origin: Origin;
-
-  constructor(queue: Queue, origin: Origin, ids: Pick<OutgoingMessage, 'id' | 'dedupId'>) {
-    super(queue, ids);
-    this.#origin = origin;
-  }
-
-  override get origin(): Origin {
-    return this.#origin;
-  }
-}

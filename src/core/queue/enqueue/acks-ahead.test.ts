@@ -11,9 +11,14 @@ it('a token that is stale when its send is written acknowledges nothing when tha
   const broker = await openBroker({ journal, clock: new ManualClock(), log: silentLog });
   const [channel, other] = [channelName('from'), channelName('to')];
   const body = Buffer.from('m');
-  await broker.send([{ channel, body }], { createMissing: true });
+  await broker.send([{ channel, body }], { form: 'send', createMissing: true });
   const acks = [{ channel, sequence: 1, attempt: 1 }];
-  const sent = broker.send([{ channel: other, body }], { createMissing: true, acks });
+  const sent = broker.send([{ channel: other, body }], {
+    form: 'transaction',
+    allOrNothing: true,
+    createMissing: true,
+    acks,
+  });
   const taken = broker.receive({ channel, max: 1, waitMs: 0, dispatchMode: { kind: 'lease', leaseMs: 0 } });
   expect(await taken).toMatchObject(acks);
   await sent;

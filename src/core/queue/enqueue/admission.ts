@@ -8,7 +8,7 @@ import { BEHIND, crowdsOut, isBehind } from '../state/backlog.ts';
 import { exceeds } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
 import type { ResourceAlarm } from '../../queue-types.ts';
-import { AdmittedBatch, hasQuotaPerMessage } from './admitted-batch.ts';
+import { AdmittedBatch } from './admitted-batch.ts';
 import { NO_CONTENT, type BatchSize } from './batch-size.ts';
 import type { Form } from './forms.ts';
 import { describeQueue, queuesMemoryBytes } from './queue-memory.ts';
@@ -132,7 +132,7 @@ export class Admission implements StoredState {
     if (form.flood === 'applies' && crowdsOut(this.#core, bytes))
       throw new BrokerError('unavailable', BEHIND, NOT_ADMITTED);
     const quotas = storageQuotas && QuotaCheck.of(storageQuotas, form, targets, source);
-    const overQuota = hasQuotaPerMessage(form) ? undefined : quotas?.refusalOf(targets);
+    const overQuota = form.quota === 'per-message' ? undefined : quotas?.refusalOf(targets);
     if (overQuota !== undefined) throw overQuota;
     return new AdmittedBatch(this.#core, this.#channels, { form, bytes, source, quotas });
   }

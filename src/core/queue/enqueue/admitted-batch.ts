@@ -8,6 +8,8 @@ import { isLimited } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { refusesDeadLetter, Rooms } from '../limits/room.ts';
+import { Acceptance } from './acceptance.ts';
+import type { Origin } from './landing.ts';
 import type { Form } from './forms.ts';
 import type { Address } from './outbox-port.ts';
 import { describeQueue } from './queue-memory.ts';
@@ -17,6 +19,7 @@ import { shortCopy } from '../../ports/setbacks.ts';
 
 /** Where a message is stored next. `queue` is its target or, if there is an `address`, the outbox that leads to its target. */
 export interface Destination {
+  readonly admitted: AdmittedBatch;
   readonly queue: Queue;
   readonly address: Address | undefined;
 }
@@ -26,6 +29,25 @@ interface Batch {
   readonly bytes: number;
   readonly source: ChannelName | undefined;
   readonly quotas: QuotaCheck | undefined;
+}
+
+class Sent extends Acceptance {
+  get origin(): Origin {
+    return 'sender';
+  }
+}
+
+class PassedOn extends Acceptance {
+  readonly #origin: Origin;
+
+  constructor(queue: Queue, origin: Origin, ids: Pick<OutgoingMessage, 'id' | 'dedupId'>) {
+    super(queue, ids);
+    this.#origin = origin;
+  }
+
+  get origin(): Origin {
+    return this.#origin;
+  }
 }
 
 /**
@@ -56,6 +78,16 @@ export class AdmittedBatch {
     this.#storedBytes = form.largeHolder === 'skip' ? 0 : core.memory.storedBytes;
   }
 
+  /** Accepts a sender's message for a queue of this partition. */
+  accept(queue: Queue, message: OutgoingMessage): Acceptance {
+    return new Sent(queue, message);
+  }
+
+  /** Accepts a message that the broker passes on, for which no sender waits. */
+  passOn(queue: Queue, origin: Origin, ids: Pick<OutgoingMessage, 'id' | 'dedupId'>): Acceptance {
+    return new PassedOn(queue, origin, ids);
+  }
+
   /** The queue or message group in this partition. Throws `not-found`, and the errors of `requireNoDeletion`. */
   queueFor(channel: ChannelName): Queue {
     this.requireNoDeletion(channel);
@@ -66,7 +98,7 @@ export class AdmittedBatch {
   destinationOf(channel: ChannelName): Destination {
     const { outboxPort } = this.#channels;
     const address = outboxPort?.afterDeletion(channel) ?? outboxPort?.forMove(channel, this.form);
-    return { queue: address?.outbox ?? this.queueFor(channel), address };
+    return { admitted: this, queue: address?.outbox ?? this.queueFor(channel), address };
   }
 
   /**
@@ -84,7 +116,7 @@ export class AdmittedBatch {
    * already checked all targets.
    */
   ownQuotaRefusal(channel: ChannelName): BrokerError | undefined {
-    return this.#quotas !== undefined && hasQuotaPerMessage(this.form)
+    return this.#quotas !== undefined && this.form.quota === 'per-message'
       ? this.#quotas.refusalOf([{ channel }])
       : undefined;
   }
@@ -143,8 +175,4 @@ export class AdmittedBatch {
     groupedQueue.lastRefusal = { sender: shortCopy(message.clientId ?? '') };
     return false;
   }
-}
-
-export function hasQuotaPerMessage({ quota }: Form): boolean {
-  return quota === 'per-message' || quota === 'per-message-up-to-twice';
 }

@@ -48,7 +48,7 @@ async function crashAfterTwo() {
   const send = (number: number): Promise<unknown> => {
     const call = callOf(number);
     broker.calls.of(call)!.encode = (w) => w.u8(number);
-    return broker.send([{ channel, body: Buffer.from('a') }], { early: true, call });
+    return broker.send([{ channel, body: Buffer.from('a') }], { form: 'send', early: true, call });
   };
   await send(1);
   await broker.flush();

@@ -3,15 +3,15 @@ import { isInternalSubscriptionName, type ChannelName } from '../../channel-name
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError, NOT_ADMITTED } from '../../errors.ts';
 import { sharesContent, type OutgoingMessage } from '../../message.ts';
-import { AcksAlong } from './acks-along.ts';
-import type { LogsAlong, SourceAlong } from './plan.ts';
+import { TransactionalAcks } from './transactional-acks.ts';
+import type { LogPort, TransactionalSource } from './plan.ts';
 import type { Admission } from './admission.ts';
 import type { AdmittedBatch } from './admitted-batch.ts';
 import { sizeOf } from './batch-size.ts';
 import { checkReservation, isRestorable } from './early-entries.ts';
 import { ReusedRecord } from './enqueue-record.ts';
 import type { Form } from './forms.ts';
-import type { SendDetails } from './send-form.ts';
+import type { SendOptions } from '../../send-types.ts';
 import { queueIsFull } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
@@ -34,7 +34,7 @@ export class Enqueuer {
   readonly #executor: Executor;
   readonly #record = new ReusedRecord();
   /** Set when the log service is connected. */
-  logsAlong: LogsAlong | undefined;
+  logPort: LogPort | undefined;
 
   constructor(
     core: CoreContext,
@@ -56,7 +56,7 @@ export class Enqueuer {
 
   send(
     messages: readonly OutgoingMessage[],
-    options: SendDetails,
+    options: SendOptions,
     form: Form,
   ): Promise<readonly SendOutcome[]> {
     const now = this.#core.clock.now();
@@ -64,24 +64,18 @@ export class Enqueuer {
     const admitted = this.#admission.admit(form, sizeOf(messages), messages, source);
     const appended = this.#admitEvents(options, form);
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.outboxPort?.sortMessages(messages, outcomes, form);
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, admitted);
     const followsPending = this.#decide(messages, admitted, outcomes, {
       now,
-      mayDrop: options.transfer?.mayDrop,
+      mayDrop: options.mayDrop,
     });
     if (options.allOrNothing === true) refuseAllForOne(outcomes);
     // Acks and events are left out if the whole batch is rejected.
     const isRejected =
       outcomes[0]?.ok === false && (options.allOrNothing === true || hasNoTarget(outcomes, options));
     const removal = isRejected ? undefined : this.#sourceOf(options);
-    const events = isRejected
-      ? undefined
-      : appended && this.logsAlong?.events(options.append ?? [], appended);
-    const execution = this.#executor.begin({
-      outcomes,
-      source: removal,
-      bytes: admitted.bytes,
-    });
+    const events = isRejected ? undefined : appended && this.logPort?.events(options.append ?? [], appended);
+    const execution = this.#executor.begin(admitted, { outcomes, source: removal, storedBytes: 0 });
     if (events !== undefined) execution.addEvents(events);
     this.storeAll(messages, execution, now);
     // A fault may hold a message back when it is enqueued, which is too late for an early dispatch.
@@ -103,14 +97,14 @@ export class Enqueuer {
   }
 
   /** Returns what the send removes: the acknowledged messages, or a transfer's log positions. Throws `lease-lost`. */
-  #sourceOf(options: SendDetails): SourceAlong | undefined {
-    const { acks, transfer } = options;
-    if (acks !== undefined && acks.length > 0) return new AcksAlong(this.#core, acks, options);
-    return transfer && this.logsAlong?.positions(transfer.positions);
+  #sourceOf(options: SendOptions): TransactionalSource | undefined {
+    const { acks, positions, form } = options;
+    if (acks !== undefined && acks.length > 0) return new TransactionalAcks(this.#core, acks, form);
+    return positions && this.logPort?.positions(positions);
   }
 
   /** Admits the log events of a send as a batch of their own. If a quota refuses any event, the whole send fails. */
-  #admitEvents({ append, acks }: SendDetails, form: Form): AdmittedBatch | undefined {
+  #admitEvents({ append, acks }: SendOptions, form: Form): AdmittedBatch | undefined {
     if (append === undefined || append.length === 0) return undefined;
     const admitted = this.#admission.admit(form, sizeOf(append), append, acks?.[0]?.channel);
     for (const { channel } of append) admitted.requireQuota(channel);
@@ -126,7 +120,7 @@ export class Enqueuer {
   /** The first step for the sends of a commit. It accepts all of them, or throws the error of one. */
   admitAll(messages: readonly OutgoingMessage[], admitted: AdmittedBatch): SendOutcome[] {
     const outcomes = new Array<SendOutcome>(messages.length);
-    this.#channels.outboxPort?.sortMessages(messages, outcomes, admitted.form);
+    this.#channels.outboxPort?.sortMessages(messages, outcomes, admitted);
     this.#decide(messages, admitted, outcomes, { now: this.#core.clock.now(), mayDrop: undefined });
     for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
     return outcomes;
@@ -136,7 +130,7 @@ export class Enqueuer {
   #early(
     messages: readonly OutgoingMessage[],
     outcomes: readonly SendOutcome[],
-    { call }: SendDetails,
+    { call }: SendOptions,
   ): readonly Acceptance[] {
     const early: Acceptance[] = [];
     for (const outcome of outcomes)
@@ -148,7 +142,7 @@ export class Enqueuer {
   }
 
   /** Appends an entry and dispatches early. A dispatch cannot be undone, so failed writes are retried. */
-  #appendEarly(execution: Execution, early: readonly Acceptance[], { call }: SendDetails): void {
+  #appendEarly(execution: Execution, early: readonly Acceptance[], { call }: SendOptions): void {
     const { pipeline, queues, calls } = this.#core;
     const synced = execution.needsSync;
     // Report the send now, so that the event for an early delivery does not come before the event for its message.
@@ -251,7 +245,7 @@ export class Enqueuer {
         }
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) followsPending = true;
-        outcomes[i] = known === undefined ? new Acceptance(last, message) : duplicateOf(known);
+        outcomes[i] = known === undefined ? admitted.accept(last, message) : duplicateOf(known);
       } catch (caught) {
         // Fail the whole send when memory is short, so that no topic confirms a message that one of its queues lacks.
         if (memoryRefusal !== undefined && !refusesAsIfFull)
@@ -328,7 +322,7 @@ function refuseAllForOne(outcomes: SendOutcome[]): void {
 }
 
 /** Whether this is a worker's move whose target queues have all been deleted. The worker then routes the message again. */
-function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendDetails): boolean {
+function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendOptions): boolean {
   return (
     onlyAsLeader === true &&
     append.length === 0 &&

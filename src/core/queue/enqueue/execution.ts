@@ -7,12 +7,15 @@ import type { PendingOperation } from '../../records/pipeline.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
 import { addEarlierDeliveries } from '../dead-letter/earlier-deliveries.ts';
 import { Acceptance } from './acceptance.ts';
+import type { AdmittedBatch } from './admitted-batch.ts';
 import { setExtras } from './enqueue-record.ts';
 import { EnqueueWriter } from './enqueue-writer.ts';
 import { abandonArrival, landArrival, ORIGINS } from './landing.ts';
 import type { Picked } from './picked-source.ts';
 import { applyTransfer, writeTransfer } from './transfer-record.ts';
-import type { EventsAlong, ImmediateSource, Plan, SourceAlong } from './plan.ts';
+import type { PreparedEvents, ImmediateSource, Plan, TransactionalSource } from './plan.ts';
+
+export type { Execution };
 
 const QUEUE_GONE = new BrokerError('not-found', 'The queue was deleted');
 /** Estimated bytes that an entry needs for each record, besides the content. */
@@ -31,8 +34,8 @@ export class Executor {
     this.#writer = new EnqueueWriter(core);
   }
 
-  begin(plan: Plan): Execution {
-    return new Execution(this.#core, this.#writer, plan);
+  begin(admitted: AdmittedBatch, plan: Plan): Execution {
+    return new Execution(this.#core, this.#writer, plan, admitted.bytes + plan.storedBytes);
   }
 }
 
@@ -40,7 +43,7 @@ export class Executor {
  * Carries out a plan in one journal entry: it stores messages and events, removes their source, and enqueues the messages when the entry is
  * durable (ADR-0099). Add the events and messages, and then call `finish` in the same tick.
  */
-export class Execution implements PendingOperation {
+class Execution implements PendingOperation {
   position = -1;
   readonly outcomes: SendOutcome[];
   /** Called when the entry is durable, before its messages are in their queues. */
@@ -56,15 +59,18 @@ export class Execution implements PendingOperation {
   readonly #core: CoreContext;
   readonly #writer: EnqueueWriter;
   readonly #plan: Plan;
-  #events: EventsAlong[] | undefined;
+  /** The estimated size of the content. */
+  readonly #bytes: number;
+  #events: PreparedEvents[] | undefined;
   #done: PromiseWithResolvers<readonly SendOutcome[]> | undefined;
   #answered = false;
   #hasSource = false;
 
-  constructor(core: CoreContext, writer: EnqueueWriter, plan: Plan) {
+  constructor(core: CoreContext, writer: EnqueueWriter, plan: Plan, bytes: number) {
     this.#core = core;
     this.#writer = writer;
     this.#plan = plan;
+    this.#bytes = bytes;
     this.outcomes = plan.outcomes;
     // The records that remove the source must follow the deferred records of its deliveries.
     if (plan.source !== undefined) core.pipeline.flushDeferred();
@@ -75,7 +81,7 @@ export class Execution implements PendingOperation {
     return this.outcomes.length + (source?.takesEffect === 'at-once' ? source.size : 0);
   }
 
-  get acks(): SourceAlong | undefined {
+  get acks(): TransactionalSource | undefined {
     const { source } = this.#plan;
     return source?.takesEffect === 'when-durable' ? source : undefined;
   }
@@ -89,14 +95,14 @@ export class Execution implements PendingOperation {
   #open(moreBytes: number): void {
     if (this.isWritten) return;
     this.isWritten = true;
-    this.#core.pipeline.main.begin(this.#plan.bytes + moreBytes + (this.size + 1) * RECORD_BYTES);
+    this.#core.pipeline.main.begin(this.#bytes + moreBytes + (this.size + 1) * RECORD_BYTES);
   }
 
   /**
    * Writes log events into the entry. Throws if they are rejected, and the caller must then call `undo`, unless nothing else
    * was added before them.
    */
-  addEvents(events: EventsAlong): void {
+  addEvents(events: PreparedEvents): void {
     this.#open(events.bytes);
     this.needsSync = true;
     events.write();

@@ -2,6 +2,7 @@
  * Every way to store a message has a form, and its row in `FORM_RULES` says which checks apply to it (ADR-0099). A row must name every
  * check, and a check that does not apply in full must give its reason. test/property/core/admission tries every cell.
  */
+import { isSharedBatch, isTransfer, type SendOptions } from '../../send-types.ts';
 
 /** The checks of the admission, each with what a form may do instead. */
 interface Exceptions {
@@ -26,7 +27,7 @@ interface Exceptions {
    * at twice its limit, and so does every quota if no source is named. `multiplied`: the same, but only for a message that
    * gets several copies.
    */
-  readonly quota: 'skip' | 'per-message' | 'up-to-twice' | 'per-message-up-to-twice' | 'multiplied';
+  readonly quota: 'skip' | 'per-message' | 'up-to-twice' | 'multiplied';
   /**
    * A queue at its length limit applies its overflow rule. A queue that drops its oldest messages does so after the arrival,
    * even with `skip`. `lossless`: the new message is refused instead of dropping any. `without-held`: the queue's own held
@@ -134,14 +135,40 @@ const ROUTED_DEAD_LETTER: Rules = {
   logRules: NO_SENDER,
 };
 
+const CHECKED = instead('skip', 'Its sender has asked about each publish.');
+
+/** `SendOptions` describes the forms up to `log-transfer`. */
 export const FORM_RULES = {
   /** A client's send or append. */
   send: SEND,
-  'send-with-acks': SEND_WITH_ACKS,
-  /** A send with acks whose messages can stay in their source. */
-  'waiting-move': { ...SEND_WITH_ACKS, largeHolder: MAY_WAIT },
-  /** A send whose sender removes the source afterwards, and does not name it. */
+  'independent-sends': {
+    ...SEND,
+    quota: instead('per-message', 'Its messages are independent of each other.'),
+  },
+  'checked-send': { ...SEND, quota: CHECKED },
+  'leaving-send': {
+    ...SEND,
+    alarm: instead('while-room', 'Its node has read the publish, and cannot hold it any longer.'),
+    flood: PACED,
+    largeHolder: MAY_WAIT,
+    quota: CHECKED,
+  },
   shovel: { ...SEND_WITH_ACKS, largeHolder: MAY_WAIT, deletion: SEND.deletion },
+  'shared-send': {
+    ...SEND,
+    flood: instead('skip', 'It holds the small sends of many publishers.'),
+    largeHolder: instead('transient-only', 'Its sender has asked `memoryRefusal` about each publish.'),
+    quota: CHECKED,
+  },
+  'shared-move': {
+    ...SEND_WITH_ACKS,
+    largeHolder: instead('skip', 'It cannot wait without stopping all its publishers.'),
+    quota: CHECKED,
+    deletion: SEND.deletion,
+  },
+  move: SEND_WITH_ACKS,
+  due: { ...SEND_WITH_ACKS, quota: instead('skip', 'Its messages are confirmed, and cannot wait.') },
+  transaction: { ...SEND_WITH_ACKS, quota: CHECKED },
   'queue-transfer': { ...SEND_WITH_ACKS, ...TRANSFER, largeHolder: MAY_WAIT },
   /** A transfer out of a log. It frees no space, because the log keeps its events. */
   'log-transfer': { ...SEND, ...TRANSFER, largeHolder: MAY_WAIT },
@@ -149,7 +176,7 @@ export const FORM_RULES = {
   commit: { ...SEND_WITH_ACKS, remoteRoom: WHOLE },
   'commit-of-sends': { ...SEND, remoteRoom: WHOLE, deletion: 'applies' },
   /** The settlement `move`. */
-  move: MOVE,
+  settlement: MOVE,
   take: { ...MOVE, room: instead('skip', 'An operator has chosen the message and its target.') },
   /** A dead letter whose target is a channel. */
   'dead-letter': {
@@ -200,28 +227,12 @@ export const FORM_RULES = {
   },
 } as const satisfies Record<string, Rules>;
 
-const MANY_PUBLISHERS = instead('skip', 'It holds the small sends of many publishers.');
-const INDEPENDENT = 'Its messages are independent of each other.';
-
-/** What the sender's `SendOptions` change in the form of a send. */
+/** What the other `SendOptions` change in a form. */
 export const AMENDMENTS = {
   'create-missing': { missingTarget: instead('create', 'Its protocol creates queues on first use.') },
   'all-or-nothing': { remoteRoom: WHOLE },
-  /** A send with acks that declares that it frees nothing. */
-  'with-acks': { quota: SEND_WITH_ACKS.quota, deletion: 'applies' },
-  shared: {
-    flood: MANY_PUBLISHERS,
-    largeHolder: instead('transient-only', 'Its sender has asked `memoryRefusal` about each publish.'),
-  },
-  'shared-move': { largeHolder: instead('skip', 'It cannot wait without stopping all its publishers.') },
-  'quota-per-message': { quota: instead('per-message', INDEPENDENT) },
-  'quota-per-moved-message': { quota: instead('per-message-up-to-twice', INDEPENDENT) },
-  'quota-checked': {
-    quota: instead(
-      'skip',
-      'Its sender has asked about each publish, or has confirmed messages that cannot wait.',
-    ),
-  },
+  /** A shared batch that has acks. */
+  'with-acks': { deletion: 'applies' },
 } as const satisfies Record<string, Partial<Rules>>;
 
 export type FormName = keyof typeof FORM_RULES;
@@ -245,4 +256,12 @@ export function amended(form: Form, amendment: Amendment): Form {
   const made = { ...form, ...withoutReasons(AMENDMENTS[amendment]) };
   amendedForms.set(form, (amendedForms.get(form) ?? new Map<Amendment, Form>()).set(amendment, made));
   return made;
+}
+
+/** The form that a send names, with the amendments of its other options. */
+export function formOfSend(options: SendOptions): Form {
+  let form = FORMS[options.form];
+  if (isSharedBatch(options) && options.acks.length > 0) form = amended(form, 'with-acks');
+  if (options.createMissing === true) form = amended(form, 'create-missing');
+  return options.allOrNothing === true && !isTransfer(options) ? amended(form, 'all-or-nothing') : form;
 }

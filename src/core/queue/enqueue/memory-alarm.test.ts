@@ -12,7 +12,7 @@ it('the memory alarm is logged once a minute while it refuses sends', async () =
   const limits = { memoryBytesMax: 10_000 };
   const broker = await openBroker({ journal: new MemoryJournal(), clock, log, memory, limits });
   await broker.change([{ do: 'create-queue', channel, settings: { durable: false } }]);
-  const send = () => broker.send([{ channel, body: Buffer.alloc(20_000) }]);
+  const send = () => broker.send([{ channel, body: Buffer.alloc(20_000) }], { form: 'send' });
   const alarms = () => log.lines.filter(({ message }) => message.startsWith('Memory alarm'));
   await send();
   for (const [afterMs, count] of [

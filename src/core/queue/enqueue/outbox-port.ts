@@ -4,6 +4,7 @@ import type { AppendResult } from '../../log-types.ts';
 import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
 import type { Queue } from '../state/grouped-queue.ts';
+import type { AdmittedBatch } from './admitted-batch.ts';
 import type { Form } from './forms.ts';
 import type { Acceptance } from './acceptance.ts';
 import type { QueueSettings, SendOutcome } from '../../queue-types.ts';
@@ -71,7 +72,7 @@ export interface OutboxPort {
   /** Throws `precondition` when one of them is in another partition. */
   requireHere(queue: ChannelName, log: ChannelName | undefined): void;
   /** Sets the outcomes of messages for other partitions. Throws `unavailable` if an outbox is full. */
-  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], form: Form): void;
+  sortMessages(messages: readonly OutgoingMessage[], outcomes: SendOutcome[], admitted: AdmittedBatch): void;
   isRemote(outcome: Acceptance): outcome is OutboxAcceptance;
   /** Undefined if all events are local. Throws `unavailable` if an outbox is full. */
   sortEvents(events: readonly OutgoingMessage[], form: Form): PartedEvents | undefined;

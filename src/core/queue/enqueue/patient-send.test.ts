@@ -45,7 +45,7 @@ describe('a send whose messages were all dispatched early', () => {
   };
   const sendTo = (channels: readonly ChannelName[], body: string, dedupId?: string): Promise<unknown> => {
     const messages = channels.map((channel) => ({ channel, body: Buffer.from(body), dedupId }));
-    return broker.send(messages, { early: true }).then((outcomes: readonly SendOutcome[]) => {
+    return broker.send(messages, { form: 'send', early: true }).then((outcomes: readonly SendOutcome[]) => {
       if (outcomes.every(({ ok }) => ok)) answered.push(body);
     });
   };
@@ -265,7 +265,7 @@ describe('a send whose messages were all dispatched early', () => {
     faults.failNextGroup = new BrokerError('unavailable', 'no space');
     await write();
     expect(answered).toEqual([]);
-    void broker.send([{ channel: others, body: Buffer.from('takes it along') }]);
+    void broker.send([{ channel: others, body: Buffer.from('takes it along') }], { form: 'send' });
     expect(await write()).toBe(1);
     expect(answered).toEqual(['a']);
     await open(journal.crash());
@@ -304,7 +304,7 @@ describe('a numbered send in a journal that syncs every commit', () => {
     let number = 0;
     const send = (): Promise<unknown> => {
       const call = { session: 'node', number: ++number, floor: number };
-      return broker.send([{ channel: orders, body: Buffer.from('a') }], { early: true, call });
+      return broker.send([{ channel: orders, body: Buffer.from('a') }], { form: 'send', early: true, call });
     };
     const ack = (): Promise<unknown> => broker.settle({ tokens: got.splice(0), settlement: { kind: 'ack' } });
     await send();
@@ -325,7 +325,7 @@ describe('a numbered send in a journal that syncs every commit', () => {
     clock.advance(CLUSTER_PATIENCE_MS);
     await nextTurn();
     expect(listener.mayDelay()).toBe(true);
-    void broker.send([{ channel: orders, body: Buffer.from('b'), transient: true }]);
+    void broker.send([{ channel: orders, body: Buffer.from('b'), transient: true }], { form: 'send' });
     expect(listener.mayDelay()).toBe(false);
     expect(isSynced()).toBe(false);
   });

@@ -2,7 +2,7 @@ import type { CoreContext } from '../../core-context.ts';
 import type { EntryWriter } from '../../records/entry-writer.ts';
 import { RecordType, writeSequences } from '../../records/records.ts';
 import type { Queue } from '../state/grouped-queue.ts';
-import type { ImmediateSource, SourceAlong } from './plan.ts';
+import type { ImmediateSource, TransactionalSource } from './plan.ts';
 
 /** A message that has been picked in order to move it. */
 export interface Picked {
@@ -32,7 +32,7 @@ export function leavingAtOnce({ queues }: CoreContext, from: Picked | undefined)
 }
 
 /** The message leaves its queue when the entry is durable. If the write fails, it is still picked. */
-export function leavingWhenDurable({ queues }: CoreContext, { queue, slot }: Picked): SourceAlong {
+export function leavingWhenDurable({ queues }: CoreContext, { queue, slot }: Picked): TransactionalSource {
   const sequence = queues.table.sequence(slot);
   return {
     takesEffect: 'when-durable',

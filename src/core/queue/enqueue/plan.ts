@@ -1,11 +1,12 @@
 import type { BrokerError } from '../../errors.ts';
 import type { OutgoingMessage } from '../../message.ts';
-import type { PositionMove, SendOutcome } from '../../queue-types.ts';
+import type { SendOutcome } from '../../queue-types.ts';
+import type { PositionMove } from '../../send-types.ts';
 import type { EntryWriter } from '../../records/entry-writer.ts';
 import type { AdmittedBatch } from './admitted-batch.ts';
 
 /** Log events that are written in the journal entry of a send: see `SendOptions.append`. */
-export interface EventsAlong {
+export interface PreparedEvents {
   /** Their estimated size in the entry. */
   readonly bytes: number;
   /** The slots of the copies that fan out to queues. */
@@ -19,7 +20,7 @@ export interface EventsAlong {
 }
 
 /** What a send takes from its source: acknowledgements, or the positions of logs. They take effect only if its entry becomes durable. */
-export interface SourceAlong {
+export interface TransactionalSource {
   readonly takesEffect: 'when-durable';
   /** Whether it needs a journal entry. */
   readonly durable: boolean;
@@ -49,11 +50,11 @@ export interface ImmediateSource {
 }
 
 /** Prepares the logs' part in the entry of a send. */
-export interface LogsAlong {
+export interface LogPort {
   /** Throws `not-found` and the errors of an append. */
-  events(events: readonly OutgoingMessage[], admitted: AdmittedBatch): EventsAlong;
+  events(events: readonly OutgoingMessage[], admitted: AdmittedBatch): PreparedEvents;
   /** Throws `lease-lost`. */
-  positions(moves: readonly PositionMove[]): SourceAlong;
+  positions(moves: readonly PositionMove[]): TransactionalSource;
 }
 
 /** What one journal entry stores and removes. See `Execution`. */
@@ -63,7 +64,7 @@ export interface Plan {
    * the message arrives.
    */
   readonly outcomes: SendOutcome[];
-  readonly source: SourceAlong | ImmediateSource | undefined;
-  /** The estimated size of the content. */
-  readonly bytes: number;
+  readonly source: TransactionalSource | ImmediateSource | undefined;
+  /** The estimated size of content that the broker has already, and that the admission has therefore not measured. */
+  readonly storedBytes: number;
 }

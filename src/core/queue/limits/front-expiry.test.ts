@@ -36,7 +36,9 @@ describe('expiry at the front', () => {
     ['priority-front', 3],
   ] as const)('as %s leaves %i messages of two priorities', async (expiry, count) => {
     const { broker, clock, ready } = await open({ expiry, maxPriority: 1 });
-    await broker.send([message('a', undefined, 1), message('b', 10, 1), message('c', 10), message('d')]);
+    await broker.send([message('a', undefined, 1), message('b', 10, 1), message('c', 10), message('d')], {
+      form: 'send',
+    });
     clock.advance(10);
     expect(ready()).toBe(count);
   });
@@ -45,7 +47,7 @@ describe('expiry at the front', () => {
     const { broker, clock } = await open({ expiry: 'front' });
     const to = channelName('target');
     await broker.change([{ do: 'create-queue', channel: to, settings: {} }]);
-    await broker.send([message('a'), message('b', 10)]);
+    await broker.send([message('a'), message('b', 10)], { form: 'send' });
     clock.advance(10);
     const { messages } = await broker.browse({
       channel,
@@ -63,13 +65,13 @@ describe('expiry at the front', () => {
 
   it('ends a TTL of 0 before a higher priority of the same batch gets ahead', async () => {
     const { broker, ready } = await open({ expiry: 'front', maxPriority: 1 });
-    await broker.send([message('a', 0), message('b', undefined, 1)]);
+    await broker.send([message('a', 0), message('b', undefined, 1)], { form: 'send' });
     expect(ready()).toBe(1);
   });
 
   it('drops the oldest message for an expired one, which then leaves as expired', async () => {
     const { broker, ready } = await open({ expiry: 'front', maxLength: 2 });
-    await broker.send([message('a'), message('b', 0), message('c'), message('d')]);
+    await broker.send([message('a'), message('b', 0), message('c'), message('d')], { form: 'send' });
     expect([ready(), broker.queueStats(channel)?.expired]).toEqual([2, 1]);
   });
 
@@ -78,15 +80,15 @@ describe('expiry at the front', () => {
     [{ target: { channel: channelName('dead') }, reasons: ['expired'] }, 2],
   ] as const)('with a TTL of nothing and dead letters to %o keeps %i messages', async (deadLetter, count) => {
     const { broker, ready } = await open({ expiry: 'front', maxLength: 2, overflow: 'reject', deadLetter });
-    await broker.send([message('a')]);
+    await broker.send([message('a')], { form: 'send' });
     await broker.change([{ do: 'update-queue', channel, settings: { messageTtlMs: NOTHING } }]);
-    await broker.send([message('b'), message('c')]);
+    await broker.send([message('b'), message('c')], { form: 'send' });
     expect(ready()).toBe(count);
   });
 
   it('goes on after a checkpoint, and ends with the setting', async () => {
     const { broker, clock, journal } = await open({ expiry: 'front' });
-    await broker.send([message('a', 20), message('b', 10), message('c'), message('d', 10)]);
+    await broker.send([message('a', 20), message('b', 10), message('c'), message('d', 10)], { form: 'send' });
     clock.advance(10);
     await broker.close();
     const again = await open({}, clock, new MemoryJournal({ image: journal.image() }));
@@ -100,7 +102,7 @@ describe('expiry at the front', () => {
 
   it('ends when the queue gets a group key', async () => {
     const { broker, clock, ready } = await open({ expiry: 'front' });
-    await broker.send([message('a'), message('b', 10)]);
+    await broker.send([message('a'), message('b', 10)], { form: 'send' });
     clock.advance(10);
     await broker.change([
       { do: 'update-queue', channel, settings: { groupKey: { protocol: 'none', defaultKey: '' } } },
@@ -112,7 +114,7 @@ describe('expiry at the front', () => {
   it('keeps a message at the front while its dead letter cannot be routed', async () => {
     const deadLetter = { target: { route: 'late:' }, reasons: ['expired'] } as const;
     const { broker, clock, ready } = await open({ expiry: 'front', deadLetter });
-    await broker.send([message('a', 10), message('b')]);
+    await broker.send([message('a', 10), message('b')], { form: 'send' });
     clock.advance(10);
     broker.registerRouter('late', () => []);
     clock.advance(1000);
@@ -121,9 +123,13 @@ describe('expiry at the front', () => {
 
   it('removes a long run over several turns, and then serves the consumer', async () => {
     const { broker, clock, take, ready } = await open({ expiry: 'front' });
-    await broker.send([message('first')]);
-    for (let i = 0; i < 32; i++) await broker.send(Array.from({ length: 1000 }, () => message('x', 10)));
-    await broker.send([message('last')]);
+    await broker.send([message('first')], { form: 'send' });
+    for (let i = 0; i < 32; i++)
+      await broker.send(
+        Array.from({ length: 1000 }, () => message('x', 10)),
+        { form: 'send' },
+      );
+    await broker.send([message('last')], { form: 'send' });
     clock.advance(100);
     expect(await take()).toBe('first');
     const bodies: string[] = [];

@@ -26,7 +26,10 @@ async function open(): Promise<{ broker: OpenBroker; clock: ManualClock }> {
 describe('backing off', () => {
   it('waits twice as long after each delivery, up to its bound, and keeps ordered channels waiting', async () => {
     const { broker, clock } = await open();
-    await broker.send(['1', '2'].map((body) => ({ channel: on('q.g.a'), body: Buffer.from(body) })));
+    await broker.send(
+      ['1', '2'].map((body) => ({ channel: on('q.g.a'), body: Buffer.from(body) })),
+      { form: 'send' },
+    );
     const receive = (): Promise<readonly Delivery[]> =>
       broker.receive({
         channel: queue,
@@ -89,7 +92,7 @@ describe('dead letters to a log', () => {
       if (refuse) throw new Error('not now');
       return [{ channel: dead, toLog: true, originProtocol: 'test', originBytes }];
     });
-    await broker.send([{ channel: queue, body: Buffer.from('letter') }]);
+    await broker.send([{ channel: queue, body: Buffer.from('letter') }], { form: 'send' });
     const [delivery] = await broker.receive({
       channel: queue,
       max: 1,

@@ -248,7 +248,7 @@ export class Settlements {
             reRoutedFrom: queue.name,
             keepExpiry: true,
             keepLimit: true,
-            form: 'move',
+            form: 'settlement',
             cause: report,
           } as const;
           note(later, this.#mover.move(queue, slot, order));

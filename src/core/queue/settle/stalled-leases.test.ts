@@ -18,7 +18,10 @@ async function world(image?: MemoryImage) {
   if (image === undefined) {
     const settings = { subChannelMarks: ['.k.'], expiredLeaseTo: 'origin' } as const;
     await broker.change([{ do: 'create-queue', channel: queue, settings }]);
-    await broker.send(['1', '2'].map((body) => ({ channel: group, body: Buffer.from(body) })));
+    await broker.send(
+      ['1', '2'].map((body) => ({ channel: group, body: Buffer.from(body) })),
+      { form: 'send' },
+    );
   }
   return { clock, journal, broker, got: consumed(broker) };
 }
@@ -70,7 +73,7 @@ describe('an ordered message whose holder or broker was stalled', () => {
     await turn();
     await ack(broker, got[0]);
     // The confirmed send also makes the earlier acknowledgement durable.
-    await broker.send([{ channel: group, body: Buffer.from('3') }]);
+    await broker.send([{ channel: group, body: Buffer.from('3') }], { form: 'send' });
     const after = await world(journal.crash());
     await turn();
     for (let i = 0; i < 2; i++) {
@@ -87,7 +90,7 @@ describe('an ordered message whose holder or broker was stalled', () => {
     const { journal, broker, clock } = await world();
     await turn();
     clock.advance(4_000);
-    await broker.send([{ channel: group, body: Buffer.from('3') }]);
+    await broker.send([{ channel: group, body: Buffer.from('3') }], { form: 'send' });
     const after = await world(journal.crash());
     after.clock.advance(LEASE_MS - 1);
     await turn();

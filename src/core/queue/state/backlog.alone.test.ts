@@ -59,7 +59,7 @@ async function untilRefused<T>(
 }
 
 const send = (broker: OpenBroker, more: Partial<OutgoingMessage> = {}): Promise<readonly SendOutcome[]> =>
-  broker.send([{ channel: QUEUE, body: BODY, ...more }], { createMissing: true });
+  broker.send([{ channel: QUEUE, body: BODY, ...more }], { form: 'send', createMissing: true });
 
 const receive = (broker: OpenBroker, more: Partial<ReceiveRequest> = {}): Promise<readonly Delivery[]> =>
   broker.receive({
@@ -87,7 +87,7 @@ describe('a disk that hangs', () => {
       const before = heapNow();
       const messages = (): OutgoingMessage[] =>
         Array.from({ length: each }, () => ({ channel: QUEUE, body: BODY }));
-      const { calls, error } = await untilRefused(() => broker.send(messages()));
+      const { calls, error } = await untilRefused(() => broker.send(messages(), { form: 'send' }));
       expect(error).toMatchObject({ kind: 'unavailable', message: 'the store cannot keep up with writes' });
       expect(broker.stats().resourceAlarm).toBe('the store cannot keep up with writes');
       expect(heapNow() - before).toBeLessThan(32 * MiB);

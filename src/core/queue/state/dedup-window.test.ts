@@ -26,7 +26,8 @@ describe('the dedup window', () => {
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
     expect(broker.remembers(QUEUE, 'a')).toBe(false);
     expect(broker.remembers('none' as ChannelName, 'a')).toBe(false);
-    const send = (dedupId: string) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId }]);
+    const send = (dedupId: string) =>
+      broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId }], { form: 'send' });
     const sent = send('a');
     // A second sender in the same tick must see it too.
     expect(broker.remembers(QUEUE, 'a')).toBe(true);
@@ -47,7 +48,8 @@ describe('the dedup window', () => {
     const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog, limits });
     const settings = { dedupWindowMs: 1000, maxLength: 1 };
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings }]);
-    const send = (id: number) => broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: `${id}` }]);
+    const send = (id: number) =>
+      broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: `${id}` }], { form: 'send' });
     let sent = 0;
     while (broker.resourceAlarms().length === 0) await send(sent++);
     await expect(send(sent)).rejects.toMatchObject({ kind: 'unavailable' });
@@ -80,7 +82,10 @@ describe('the dedup window', () => {
     await broker.change([{ do: 'create-queue', channel: QUEUE, settings: { dedupWindowMs: 60_000 } }]);
     // In the same tick: the send is appended immediately, and the purge at the end of the tick.
     const purged = broker.purge(QUEUE, { ready: true, delayed: true, inFlight: true });
-    await Promise.all([purged, broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: 'a' }])]);
+    await Promise.all([
+      purged,
+      broker.send([{ channel: QUEUE, body: Buffer.from('x'), dedupId: 'a' }], { form: 'send' }),
+    ]);
     expect(broker.remembers(QUEUE, 'a')).toBe(true);
     const [again] = await opened(clock, journal.image());
     expect(again.remembers(QUEUE, 'a')).toBe(true);

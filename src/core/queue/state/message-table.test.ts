@@ -65,14 +65,14 @@ describe('shrinking the message table', () => {
     const take = (from: OpenBroker, channel: ChannelName) =>
       from.receive({ channel, max: 1000, waitMs: 0, dispatchMode: { kind: 'auto' } });
     await broker.change([backlog, other].map((channel) => ({ do: 'create-queue', channel, settings: {} })));
-    await broker.send([{ channel: other, body: Buffer.from('before') }]);
+    await broker.send([{ channel: other, body: Buffer.from('before') }], { form: 'send' });
     const batch = Array.from({ length: 1000 }, () => ({ channel: backlog, body: Buffer.from('x') }));
-    for (let i = 0; i < 40; i++) await broker.send(batch);
+    for (let i = 0; i < 40; i++) await broker.send(batch, { form: 'send' });
     while ((await take(broker, backlog)).length > 0);
 
     clock.advance(10_000);
     expect(shrink.mock.contexts.map((table) => (table as MessageTable).chunks.length)).toEqual([1]);
-    await broker.send([{ channel: other, body: Buffer.from('after') }]);
+    await broker.send([{ channel: other, body: Buffer.from('after') }], { form: 'send' });
     await broker.close();
 
     const reopened = createMemoryJournal({ image: journal.image() });

@@ -35,7 +35,7 @@ it("a message table that uses its checkpoint's buffer can be changed and checkpo
         channel,
         body: Buffer.from(String(sent++)),
       }));
-      await broker.send(messages, { createMissing: true });
+      await broker.send(messages, { form: 'send', createMissing: true });
     }
     const bodies = await take(broker, life < 2 ? 1000 : sent);
     await broker.close();
@@ -49,7 +49,7 @@ it('entries are replayed correctly wherever the read-ahead chunks split them', a
   const shares = [0.97, 0.04, 0.5, 0.6, 0.001, 1.3, 0.98, 0.99, 0.001];
   const bodies = shares.map((share, i) => Buffer.alloc(Math.round(share * CHUNK_BYTES), i));
   const first = await open();
-  for (const body of bodies) await first.send([{ channel, body }], { createMissing: true });
+  for (const body of bodies) await first.send([{ channel, body }], { form: 'send', createMissing: true });
   await first.close();
   const again = await open();
   const found = await take(again, 100);

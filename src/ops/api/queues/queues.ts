@@ -173,7 +173,7 @@ function sendRoute(app: Routes, context: Context): void {
     if (unheard !== undefined) await createStandIn(client, unheard);
     const outcomes = await client.broker.send(
       messages.map((message) => outgoing(channel, senderId, message)),
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
     const [first] = outcomes;
     // The whole request fails if its only message does, or if the client may not write to the queue.

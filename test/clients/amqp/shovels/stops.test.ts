@@ -48,7 +48,7 @@ it('repeats no message whose copy is still being written when the broker stops',
     ...args
   ) {
     const outcomes = await send.apply(this, args);
-    if (args[1].isMove !== true) return outcomes;
+    if (args[1].form !== 'shovel') return outcomes;
     stopped ??= first.stop(10_000);
     await vi.waitUntil(() => shovelStops.mock.calls.length > 0, EVENTUALLY);
     await nextTurn();

@@ -31,7 +31,7 @@ describe('decoded bodies', () => {
   const fill = (queue: string, ...bodies: Buffer[]) =>
     server().broker.send(
       bodies.map((body) => ({ channel: channelName(queue), body })),
-      { createMissing: true },
+      { form: 'send', createMissing: true },
     );
   const pubsub = async (path: string, body: object, method = 'POST') => {
     const url = `${urlOf(server(), 'gcp')}/v1/projects/polymq/${path}`;

@@ -38,7 +38,7 @@ it("`resources delete` without --yes keeps a Service Bus queue's dead letters", 
     'GET',
     'resources/servicebus-dead-letter-queue/failing',
   );
-  await server().broker.send([{ channel, body: Buffer.from('dead') }]);
+  await server().broker.send([{ channel, body: Buffer.from('dead') }], { form: 'send' });
   const command = ['resources', 'delete', 'servicebus-queue', 'failing'];
   expect(await runCli(server(), command)).toMatchObject({
     code: 1,
@@ -83,7 +83,7 @@ it.each([
     definition,
   );
   const path = `resources/${kind}/${encodeURIComponent(id)}`;
-  await server().broker.send([{ channel, body: Buffer.from('m') }]);
+  await server().broker.send([{ channel, body: Buffer.from('m') }], { form: 'send' });
   await expect(api.call('DELETE', `${path}?ifEmpty=true`)).rejects.toThrow('holds 1 message');
   await api.call('POST', `${path}/purge`, {});
   await api.call('DELETE', `${path}?ifEmpty=true`);

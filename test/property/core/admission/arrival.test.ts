@@ -90,7 +90,10 @@ async function arrive(
   // Its place among later messages of every priority shows its level.
   partitions.clock.advance(DELAY_MS);
   await holder.change([{ do: 'update-queue', channel: TARGET, settings: { groupKey: undefined } }]);
-  await holder.send(Array.from({ length: 10 }, (_, priority) => message(TARGET, 'later', { priority })));
+  await holder.send(
+    Array.from({ length: 10 }, (_, priority) => message(TARGET, 'later', { priority })),
+    { form: 'send' },
+  );
   const place = (await holder.peek(TARGET, 11)).findIndex((one) => one.message.body.length === BODY.length);
   await scene.close();
   return {

@@ -111,12 +111,13 @@ it('keeps the source of a whole batch if a quota refuses one of its messages', a
   const scene = new Scene('one node');
   scene.metered.add(TARGET);
   await scene.open({});
-  await WAYS.move['a settlement that moves']!.stock!(scene, { body: BODY });
+  await WAYS.settlement['a settlement that moves']!.stock!(scene, { body: BODY });
   scene.quota.usedBytes = scene.quota.bytesMax;
   const copies = [OVERFLOW, TARGET].map((channel) => ({ channel, body: BODY }));
   const acks = await scene.partitions.take(SOURCE);
-  const outcomes = await scene.broker.send(copies, { acks, allOrNothing: true, quotas: 'each' });
-  expect(outcomes).toMatchObject([{ ok: false }, { ok: false }]);
+  await expect(
+    scene.broker.send(copies, { form: 'move', allOrNothing: false, onlyAsLeader: false, acks }),
+  ).rejects.toMatchObject({ errorCode: 'storage-quota' });
   expect([await scene.count(SOURCE), await scene.count(OVERFLOW)]).toEqual([1, 0]);
   await scene.close();
 });

@@ -89,9 +89,10 @@ function useQuota(share: number): NonNullable<Refusal['impose']> {
 function fill(channel: string, count: number, delayMs = 0): (scene: Scene) => Promise<unknown> {
   return async (scene) => {
     const policy = { dueAt: scene.partitions.clock.now() + delayMs };
-    await scene
-      .holderOf(channel)
-      ?.send(Array.from({ length: count }, () => message(channel, 'other', { policy })));
+    await scene.holderOf(channel)?.send(
+      Array.from({ length: count }, () => message(channel, 'other', { policy })),
+      { form: 'send' },
+    );
   };
 }
 
@@ -122,7 +123,6 @@ function deletion(fails: boolean): Pick<Refusal, 'prepare' | 'impose' | 'meanwhi
 
 const PASSES_ALARM = { ...REFUSES, 'while-room': 'stored', 'own-check': 'stored' } as const;
 const AT_QUOTA = { ...REFUSES, 'per-message': 'refused', multiplied: 'stored' } as const;
-const bothMoves = (outcome: Expected) => ({ 'up-to-twice': outcome, 'per-message-up-to-twice': outcome });
 
 const ONE_PLACE = { maxLength: 1 };
 const PASSES_ON = {
@@ -154,7 +154,7 @@ const CONSUMED_AT_ONCE: Pick<Refusal, 'target' | 'impose' | 'meanwhile'> = {
     broker.consume({ channel: TARGET, dispatchMode: { kind: 'lease', leaseMs: 0 }, credit: 2, ...handlers });
     await broker.flush();
     journal.faults.holdCommits = true;
-    void broker.send([message(TARGET, 'other')]);
+    void broker.send([message(TARGET, 'other')], { form: 'send' });
   },
   meanwhile: (scene) => endHold(scene, undefined),
 };
@@ -245,17 +245,17 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
     "the target's quota": {
       metered: [TARGET],
       impose: useQuota(1),
-      expected: { ...AT_QUOTA, ...bothMoves((way) => (way.formName === 'shovel' ? 'stored' : 'refused')) },
+      expected: { ...AT_QUOTA, 'up-to-twice': (way) => (way.formName === 'shovel' ? 'stored' : 'refused') },
     },
     'a quota of the source and the target': {
       metered: [SOURCE, TARGET],
       impose: useQuota(1),
-      expected: { ...AT_QUOTA, ...bothMoves('stored') },
+      expected: { ...AT_QUOTA, 'up-to-twice': 'stored' },
     },
     'twice that quota': {
       metered: [SOURCE, TARGET],
       impose: useQuota(2),
-      expected: { ...AT_QUOTA, ...bothMoves('refused') },
+      expected: { ...AT_QUOTA, 'up-to-twice': 'refused' },
     },
     'twice that quota, for a dead letter with two copies': {
       concerns: ({ formName }) => formName === 'routed-dead-letter' || formName === 'held-dead-letter',
@@ -266,7 +266,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
         );
         useQuota(2)(scene, partition);
       },
-      expected: { ...AT_QUOTA, ...bothMoves('refused'), multiplied: 'refused' },
+      expected: { ...AT_QUOTA, 'up-to-twice': 'refused', multiplied: 'refused' },
     },
   },
   room: {

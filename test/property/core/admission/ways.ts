@@ -1,14 +1,10 @@
 /* Every way to store a message. The keys are the product's forms, so a new form needs a sample here. */
-import { move, requireStored, type Move } from '../../../../src/connectors/kit/delivery/move.ts';
+import { requireStored, WORKER_MOVE } from '../../../../src/connectors/kit/delivery/move.ts';
 import type { ChannelName } from '../../../../src/core/channel-name.ts';
 import { BrokerError } from '../../../../src/core/errors.ts';
 import type { Amendment, FormName } from '../../../../src/core/queue/enqueue/forms.ts';
-import type {
-  DeadLetterSettings,
-  Delivery,
-  SendOptions,
-  SendOutcome,
-} from '../../../../src/core/queue-types.ts';
+import type { DeadLetterSettings, Delivery, SendOutcome } from '../../../../src/core/queue-types.ts';
+import type { SendOptions } from '../../../../src/core/send-types.ts';
 import { batchOf } from '../../../support/core/batches.ts';
 import { CUT, named, WORKING } from '../../../support/core/peer-brokers.ts';
 import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../support/core/windows.ts';
@@ -47,6 +43,7 @@ export interface Way {
 }
 
 const ALL: readonly Part[] = ['delay', 'ttl', 'priority', 'limit'];
+const TRANSFER = { form: 'queue-transfer', allOrNothing: true, mayDrop: [] } as const;
 const FEED = named('feed');
 const TOPIC_GOES_ON = 'A topic goes on without a subscriber.';
 const AS_SUBSCRIBER = { isThroughTopic: true, dropsBecause: TOPIC_GOES_ON, carries: ['priority'] } as const;
@@ -63,7 +60,9 @@ function fromQueue(deadLetter?: DeadLetterSettings): Required<Pick<Way, 'stock' 
       const ordering = { lowest: 0, normal: 4, highest: 31 };
       await scene.partitions.queue(SOURCE, SOURCE_PARTITION, { deadLetter, ordering });
       const { delayMs: _delayMs, dueAt: _dueAt, ...undelayed } = policy ?? {};
-      checked(await scene.broker.send([{ ...content, policy: undelayed, channel: SOURCE }]));
+      checked(
+        await scene.broker.send([{ ...content, policy: undelayed, channel: SOURCE }], { form: 'send' }),
+      );
     },
     inSource: (scene) => scene.count(SOURCE),
   };
@@ -89,22 +88,13 @@ function send(options: SendOptions, ...amendments: Amendment[]): Way {
   return { amendments, carries: ALL, begin };
 }
 
-function placed(content: Content, to: ChannelName): Pick<Move, 'sends' | 'appends'> {
-  const copies = [{ ...content, channel: to }];
-  return to === TOPIC ? { sends: [], appends: copies } : { sends: copies };
-}
-
-/** A send through the kit's `move`, as connectors make it. */
-function moved(order: Partial<Move>, amendments: readonly Amendment[], to = TARGET): Way {
-  const begin = leased(({ broker }, deliveries, content) =>
-    move(broker, {
-      deliveries,
-      whenFull: 'overflow',
-      whenRefused: 'keep',
-      ...order,
-      ...placed(content, to),
-    }).then(checked),
-  );
+/** A send that removes the leased message. */
+function moved(form: object, amendments: readonly Amendment[], to = TARGET): Way {
+  const begin = leased(({ broker }, acks, content) => {
+    const copies = [{ ...content, channel: to }];
+    const options = { ...form, acks, append: to === TOPIC ? copies : [] } as SendOptions;
+    return broker.send(to === TOPIC ? [] : copies, options).then(checked);
+  });
   return { ...fromQueue(), amendments, carries: ALL, begin, ...(to === TOPIC && AS_SUBSCRIBER) };
 }
 
@@ -144,12 +134,9 @@ const logTransfer: Way = {
   },
   begin: direct(({ broker }, content) => {
     const positions = [{ channel: FEED, durable: 'route', first: 1, last: 1 }];
-    return move(broker, {
-      positions,
-      whenFull: 'wait',
-      whenRefused: 'keep',
-      ...placed(content, TARGET),
-    }).then(checked);
+    return broker
+      .send([{ ...content, channel: TARGET }], { ...TRANSFER, form: 'log-transfer', positions })
+      .then(checked);
   }),
 };
 
@@ -214,7 +201,10 @@ const intake: Way = {
   inSource: ({ broker }) => Promise.resolve(broker.outboxMessages),
   async stock({ partitions, broker }, content) {
     partitions.link = CUT;
-    await Promise.all([broker.send([{ ...content, channel: TARGET }]), partitions.pass(2100)]);
+    await Promise.all([
+      broker.send([{ ...content, channel: TARGET }], { form: 'send' }),
+      partitions.pass(2100),
+    ]);
   },
   begin: direct(({ partitions }) => Promise.resolve((partitions.link = WORKING))),
 };
@@ -224,38 +214,41 @@ const TO_TARGET = { target: { channel: TARGET }, reasons: ['rejected'] } as cons
 
 export const WAYS: Record<FormName, Record<string, Way>> = {
   send: {
-    'a plain send': send({}),
-    'a send that creates its queue': send({ createMissing: true }, 'create-missing'),
-    'a send of all or nothing': send({ allOrNothing: true }, WHOLE),
-    'a shared send': send({ isShared: true }, 'shared'),
-    'a send with a quota for each message': send({ quotas: 'each' }, 'quota-per-message'),
-    'a send that passes quotas': send({ quotas: 'pass' }, 'quota-checked'),
-    'a send with acks that is no move': moved({ isMove: false }, [WHOLE, 'with-acks']),
+    'a plain send': send({ form: 'send' }),
+    'a send that creates its queue': send({ form: 'send', createMissing: true }, 'create-missing'),
+    'a send of all or nothing': send({ form: 'send', allOrNothing: true }, WHOLE),
     'a fan-out': {
       ...AS_SUBSCRIBER,
       begin: direct(({ broker }, content) => broker.append([{ ...content, channel: TOPIC }])),
     },
     'a fan-out of the events of a send': {
       ...AS_SUBSCRIBER,
-      begin: direct(({ broker }, content) => broker.send([], { append: [{ ...content, channel: TOPIC }] })),
+      begin: direct(({ broker }, content) =>
+        broker.send([], { form: 'send', append: [{ ...content, channel: TOPIC }] }),
+      ),
     },
   },
-  'send-with-acks': {
-    'a send with acks': moved({}, [WHOLE]),
-    'a fan-out with acks': moved({}, [WHOLE], TOPIC),
-    'a send with acks and a quota for each message': moved({ quotas: 'each' }, [
+  'independent-sends': { 'a send with a quota for each message': send({ form: 'independent-sends' }) },
+  'checked-send': { 'a send whose sender has asked the quotas': send({ form: 'checked-send' }) },
+  'leaving-send': { 'a send of a leaving node': send({ form: 'leaving-send' }) },
+  shovel: { "a shovel's send": send({ form: 'shovel' }) },
+  'shared-send': {
+    'a shared send': send({ form: 'shared-send', acks: [] }),
+    'a shared send with acks': moved({ form: 'shared-send', allOrNothing: true, onlyAsLeader: true }, [
       WHOLE,
-      'quota-per-moved-message',
+      'with-acks',
     ]),
   },
-  'waiting-move': { 'a move that can wait': moved({ isMove: true }, [WHOLE]) },
-  shovel: {
-    "a shovel's send": send({ isMove: true }),
-    'a shared move': send({ isMove: true, isShared: true }, 'shared-move'),
+  'shared-move': { 'a shared move': send({ form: 'shared-move', acks: [] }) },
+  move: {
+    'a send with acks': moved(WORKER_MOVE, [WHOLE]),
+    'a fan-out with acks': moved(WORKER_MOVE, [WHOLE], TOPIC),
   },
+  due: { 'a move that cannot wait': moved({ ...WORKER_MOVE, form: 'due' }, [WHOLE]) },
+  transaction: { 'a transaction': moved({ form: 'transaction', allOrNothing: true }, [WHOLE]) },
   'queue-transfer': {
-    'a transfer from a queue': moved({ whenFull: 'wait' }, []),
-    'a fan-out of a transfer': moved({ whenFull: 'wait' }, [], TOPIC),
+    'a transfer from a queue': moved(TRANSFER, []),
+    'a fan-out of a transfer': moved(TRANSFER, [], TOPIC),
   },
   'log-transfer': { 'a transfer from a log': logTransfer },
   commit: {
@@ -280,7 +273,7 @@ export const WAYS: Record<FormName, Record<string, Way>> = {
       ),
     },
   },
-  move: {
+  settlement: {
     'a settlement that moves': {
       ...fromQueue(),
       carries: ['ttl', 'priority', 'limit'],

@@ -84,6 +84,7 @@ export class World {
   async send(ids: readonly string[], more: Partial<OutgoingMessage> = {}, priorities = 1): Promise<void> {
     const outcomes = await this.broker.send(
       ids.map((id, i) => this.message(id, { priority: i % priorities, ...more })),
+      { form: 'send' },
     );
     this.refused.push(...ids.filter((_, i) => outcomes[i]?.ok !== true));
   }

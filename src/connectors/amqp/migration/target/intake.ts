@@ -201,7 +201,7 @@ export class Intake {
   async #send(messages: readonly OutgoingMessage[], createMissing = false): Promise<string | undefined> {
     if (messages.length === 0) return undefined;
     try {
-      const outcomes = await this.#broker.send(messages, { allOrNothing: true, createMissing });
+      const outcomes = await this.#broker.send(messages, { form: 'send', allOrNothing: true, createMissing });
       return outcomes.find((one) => !one.ok)?.error.message;
     } catch (caught) {
       // After any other error, they may have been stored.

@@ -131,7 +131,7 @@ export class ReplayRun {
     await broker.refresh(limitedQueues(this.#services, [subscription]));
     // The cursor goes first, so a cluster writes the entry on its partition and routes the copies as usual.
     const records = [this.#cursorMessage(last.sequence)];
-    await storeWithRecords(this.#services, broker, { records, copies }, { onlyAsLeader: true });
+    await storeWithRecords(this.#services, broker, { records, copies }, { form: 'send', onlyAsLeader: true });
     this.#position = last.sequence;
     return true;
   }

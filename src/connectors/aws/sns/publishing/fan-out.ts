@@ -130,8 +130,8 @@ async function deliverInOrder(
     grant,
     { records: notes, copies },
     {
+      form: publications.every(({ isMove }) => isMove === true) ? 'shovel' : 'send',
       append,
-      isMove: publications.every(({ isMove }) => isMove === true),
       onlyAsLeader: true,
     },
   );

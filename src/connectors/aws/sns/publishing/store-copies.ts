@@ -4,7 +4,8 @@ import { isInternalSubscriptionName, type ChannelName } from '../../../../core/c
 import { BrokerError } from '../../../../core/errors.ts';
 import { hasLengthLimit, roomIn } from '../../../../core/queue-state.ts';
 import type { OutgoingMessage } from '../../../../core/message.ts';
-import type { SendOptions, SendOutcome } from '../../../../core/queue-types.ts';
+import type { SendOutcome } from '../../../../core/queue-types.ts';
+import type { NewMessages } from '../../../../core/send-types.ts';
 import { md5Hex } from '../../wire/md5.ts';
 import { queueCopy } from './queue-copy.ts';
 import type { PublishGrant } from '../../../../core/access/grants.ts';
@@ -19,7 +20,7 @@ import { isTransient } from '../../shared/errors.ts';
 /** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
 const ENTRY_COPIES_MAX = 10_000;
 const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
-const TOGETHER = { together: true } as const;
+const TOGETHER = { form: 'send', together: true } as const;
 const QUEUE_GONE = 'the subscribed queue has been deleted';
 
 export async function storeCopies(
@@ -53,7 +54,7 @@ export async function storeWithRecords(
   services: PublishContext,
   grant: Pick<PublishGrant, 'send'>,
   { records, copies }: { readonly records: readonly OutgoingMessage[]; readonly copies: readonly Copy[] },
-  options: SendOptions,
+  options: NewMessages,
 ): Promise<readonly SendOutcome[]> {
   const { broker } = services;
   const subscriptions = new Set(copies.map(({ subscription }) => subscription));
@@ -77,7 +78,7 @@ export async function storeWithRecords(
   }
   // These are still offered, because a full queue may have a dead-letter target of its own.
   const [refusals, outcomes] = await Promise.all([
-    hopeless.length === 0 ? [] : grant.send(hopeless),
+    hopeless.length === 0 ? [] : grant.send(hopeless, { form: 'send' }),
     grant.send([...records, ...kept.map(({ message }) => message), ...letters], {
       ...options,
       together: true,
@@ -153,7 +154,7 @@ async function handleRefused(
     if (deadLetter === undefined) countRefused(services, outcome.error);
     else deadLetters.push(deadLetter);
   }
-  if (deadLetters.length > 0) dropRefused(services, await grant.send(deadLetters));
+  if (deadLetters.length > 0) dropRefused(services, await grant.send(deadLetters, { form: 'send' }));
 }
 
 function deadLetterOf(services: PublishContext, copy: Copy, reason: string): OutgoingMessage | undefined {

@@ -57,7 +57,9 @@ export async function storeHandshake(
   const handshake = handshakeOf(services, record, about);
   const body = Buffer.from(JSON.stringify(handshake), 'utf8');
   await makeQueue(services);
-  const [sent] = await services.broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }]);
+  const [sent] = await services.broker.send([{ channel: HANDSHAKE_CHANNEL, body, id: handshake.messageId }], {
+    form: 'send',
+  });
   if (sent?.ok !== true)
     throw sent?.error ?? new BrokerError('internal', 'The broker returned no result for a sent message');
 }

@@ -59,7 +59,10 @@ export const sendMessageBatch = operation<QueueContext, BatchResult<SentEntry>>(
     const { ids, checked, failed } = checkAll(call, queue, entries);
     if (checked.length === 0) return batchResult<SentEntry>([], failed);
     const prepared = checked.map((message) => prepareMessage(call, message));
-    const outcomes = await call.services.broker.send(prepared.map(({ message }) => message));
+    const outcomes = await call.services.broker.send(
+      prepared.map(({ message }) => message),
+      { form: 'send' },
+    );
     const successful: SentEntry[] = [];
     for (let i = 0; i < prepared.length; i++) {
       const id = ids[i] as string;

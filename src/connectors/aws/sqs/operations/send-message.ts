@@ -15,7 +15,7 @@ export const sendMessage = operation<QueueContext, SentMessage>({
   async run(call) {
     const queue = queueOf(call);
     const prepared = prepareMessage(call, checkMessage(call, queue, call.input));
-    const [outcome] = await call.services.broker.send([prepared.message]);
+    const [outcome] = await call.services.broker.send([prepared.message], { form: 'send' });
     return sentMessage(queue, prepared, outcome);
   },
   toJson: (sent) => `{${sentFieldsJson(sent)}}`,

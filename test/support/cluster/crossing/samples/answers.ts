@@ -9,7 +9,7 @@ export const ANSWERS: SampleList = [
     {
       cross: answer(
         'send',
-        (p) => p.send([MESSAGE]),
+        (p) => p.send([MESSAGE], { form: 'send' }),
         (one) => [one],
         0,
       ),

@@ -26,8 +26,8 @@ const LOCK_VALUES = { queue: 'other', group: 'q.g.b', id: 'next' };
 
 export const QUEUE_REQUESTS: SampleList = [
   ...[
-    request('send', (p, one) => p.send([one]), [], 0, 0),
-    request('send', (p, one) => p.send([], { append: [one] }), [], 1, 'append', 0),
+    request('send', (p, one) => p.send([one], { form: 'send' }), [], 0, 0),
+    request('send', (p, one) => p.send([], { form: 'send', append: [one] }), [], 1, 'append', 0),
     request('append', (p, one) => p.append([one]), [], 0, 0),
     request('commit', (p, one) => p.commit({ sends: [one] }), { sent: [] }, 0, 'sends', 0),
   ].map((cross): [string, Samples] => [
@@ -49,7 +49,14 @@ export const QUEUE_REQUESTS: SampleList = [
   [
     'MESSAGE_POLICY',
     {
-      cross: request('send', (p, policy) => p.send([{ ...MESSAGE, policy }]), [], 0, 0, 'policy'),
+      cross: request(
+        'send',
+        (p, policy) => p.send([{ ...MESSAGE, policy }], { form: 'send' }),
+        [],
+        0,
+        0,
+        'policy',
+      ),
       base: {},
       values: { delayMs: 1, dueAt: 2, expirationMs: 3, maxReceiveCount: 4, maxReceiveQueue: 'dead' },
     },
@@ -58,23 +65,26 @@ export const QUEUE_REQUESTS: SampleList = [
     'SEND_OPTIONS',
     {
       cross: request('send', (p, options) => p.send([MESSAGE], options), [], 1),
-      base: {},
+      base: { form: 'send' },
       values: {
+        form: 'shovel',
         createMissing: true,
         allOrNothing: true,
         acks: [TOKEN],
-        needsValidAcks: true,
         append: [MESSAGE],
         together: true,
-        quotas: 'each',
-        transfer: { positions: [], reports: [] },
+        positions: [{ channel, durable: 'd', first: 1, last: 2 }],
+        mayDrop: [channel],
         call: CALL,
         early: true,
-        isMove: true,
-        isShared: true,
         onlyAsLeader: true,
       },
-      beside: { early: { call: CALL } },
+      beside: {
+        early: { call: CALL },
+        acks: { form: 'move', acks: [] },
+        positions: { form: 'log-transfer' },
+        mayDrop: { form: 'log-transfer' },
+      },
     },
   ],
   ...[
@@ -92,21 +102,16 @@ export const QUEUE_REQUESTS: SampleList = [
   [
     'SEND_ACK',
     {
-      cross: request('send', (p, ack) => p.send([], { acks: [ack] }), [], 1, 'acks', 0),
+      cross: request(
+        'send',
+        (p, ack) => p.send([], { form: 'queue-transfer', allOrNothing: false, mayDrop: [], acks: [ack] }),
+        [],
+        1,
+        'acks',
+        0,
+      ),
       base: TOKEN,
       values: { ...TOKEN_VALUES, report: REPORT },
-    },
-  ],
-  [
-    'TRANSFER',
-    {
-      cross: request('send', (p, transfer) => p.send([MESSAGE], { transfer }), [], 1, 'transfer'),
-      base: { positions: [], reports: [] },
-      values: {
-        positions: [{ channel, durable: 'd', first: 1, last: 2 }],
-        reports: [REPORT],
-        mayDrop: [channel],
-      },
     },
   ],
   [

@@ -7,39 +7,39 @@ import type { Ack, LeaseToken, SettleReport } from '../../queue-types.ts';
 import { reportAcked, reportLeasesEnded } from '../reports/deliveries.ts';
 import { isReporting } from '../reports/reporting.ts';
 import { BrokerError } from '../../errors.ts';
-import type { SourceAlong } from './plan.ts';
-import type { SendDetails } from './send-form.ts';
+import type { TransactionalSource } from './plan.ts';
+import type { SendOptions } from '../../send-types.ts';
 
 /** Acks in the journal entry of a send. Their messages are removed only if that entry becomes durable. */
-export class AcksAlong implements SourceAlong {
+export class TransactionalAcks implements TransactionalSource {
   readonly takesEffect = 'when-durable';
   readonly isReportedLast: boolean;
   readonly #core: CoreContext;
   readonly #tokens: readonly LeaseToken[];
   /** These messages cannot be redelivered until the outcome of the entry is known. */
   readonly #leaving = new Map<number, EarlyDelivery>();
-  /** The reports for message events, by slot. They are collected only when the acks must be valid. */
+  /** The reports for message events, by slot. */
   #reports: Map<number, SettleReport> | undefined;
   #hasBegun = false;
 
-  /** For a transfer and with `needsValidAcks`, it throws `lease-lost` unless every token is valid. */
-  constructor(core: CoreContext, tokens: readonly Ack[], { transfer, needsValidAcks }: SendDetails) {
+  /** Throws `lease-lost` unless every token is valid. See `Transaction` for the exception. */
+  constructor(core: CoreContext, tokens: readonly Ack[], form: SendOptions['form']) {
+    const isTransfer = form === 'queue-transfer';
     this.#core = core;
     this.#tokens = tokens;
-    this.isReportedLast = transfer !== undefined;
-    if (transfer === undefined && needsValidAcks !== true) return;
+    this.isReportedLast = isTransfer;
+    if (form === 'transaction' && core.peerPartitions === undefined) return;
     const { byName, table, early } = core.queues;
     // Refuse a token that occurs twice. After a crash, a delivery and its redelivery can have the same token, and only one
     // of them may count.
     const seen = new Set<number>();
     const isTaken = (slot: number): boolean =>
-      transfer === undefined ? early.isLeaving(slot) || seen.has(slot) : early.at(slot) !== undefined;
-    for (const [i, { channel, sequence, attempt, report: own }] of tokens.entries()) {
+      isTransfer ? early.at(slot) !== undefined : early.isLeaving(slot) || seen.has(slot);
+    for (const { channel, sequence, attempt, report } of tokens) {
       const slot = byName.get(channel)?.groupedQueue.inFlight.get(sequence);
       if (slot === undefined || table.count(slot) !== attempt || isTaken(slot))
         throw new BrokerError('lease-lost', `The lease on message ${sequence} of '${channel}' has ended`);
-      if (transfer === undefined) seen.add(slot);
-      const report = transfer?.reports[i] ?? own;
+      if (!isTransfer) seen.add(slot);
       if (report !== undefined) (this.#reports ??= new Map()).set(slot, report);
     }
   }

@@ -9,7 +9,8 @@ import { openBroker } from '../../broker.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import { BrokerError } from '../../errors.ts';
 import type { OutgoingMessage } from '../../message.ts';
-import type { Delivery, SendOptions } from '../../queue-types.ts';
+import type { Delivery } from '../../queue-types.ts';
+import type { SendOptions } from '../../send-types.ts';
 
 const IN = 'in' as ChannelName;
 const OUT = 'out' as ChannelName;
@@ -40,7 +41,7 @@ async function withOneTaken(leaseMs = 0): Promise<Rig & { readonly taken: Delive
     { do: 'create-queue', channel: OUT },
     { do: 'create-queue', channel: FULL, settings: { maxLength: 1, overflow: 'reject' } },
   ]);
-  await rig.broker.send([message(IN), message(FULL)]);
+  await rig.broker.send([message(IN), message(FULL)], { form: 'send' });
   const dispatchMode = { kind: 'lease', leaseMs } as const;
   const [taken] = await rig.broker.receive({ channel: IN, max: 1, waitMs: 0, dispatchMode });
   return { ...rig, taken: taken as Delivery };
@@ -59,7 +60,11 @@ describe('acknowledging in the entry of a send', () => {
   it('removes the deliveries when the sent messages are stored, and not before', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
-    const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken, taken] });
+    const sent = broker.send([message(OUT)], {
+      form: 'transaction',
+      allOrNothing: true,
+      acks: [taken, taken],
+    });
     expect(stats(broker)).toEqual(STAYED);
     expect(broker.holds(taken)).toBe(true);
     journal.faults.holdCommits = false;
@@ -73,7 +78,7 @@ describe('acknowledging in the entry of a send', () => {
 
   it('leaves them alone when the batch is refused', async () => {
     const { broker, journal, taken } = await withOneTaken();
-    const options: SendOptions = { allOrNothing: true, acks: [taken] };
+    const options: SendOptions = { form: 'transaction', allOrNothing: true, acks: [taken] };
     const outcomes = await broker.send([message(OUT), message(FULL)], options);
     expect(outcomes.map((outcome) => outcome.ok)).toEqual([false, false]);
     expect(stats(broker)).toEqual(STAYED);
@@ -84,17 +89,19 @@ describe('acknowledging in the entry of a send', () => {
   it('leaves them alone when the entry is lost', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.failNextGroup = new BrokerError('unavailable', 'disk');
-    await expect(broker.send([message(OUT)], { allOrNothing: true, acks: [taken] })).rejects.toThrow('disk');
+    await expect(
+      broker.send([message(OUT)], { form: 'transaction', allOrNothing: true, acks: [taken] }),
+    ).rejects.toThrow('disk');
     expect(stats(broker)).toEqual(STAYED);
     expect(broker.holds(taken)).toBe(true);
-    await broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
+    await broker.send([message(OUT)], { form: 'transaction', allOrNothing: true, acks: [taken] });
     expect(stats(broker)).toEqual(WENT_OVER);
   });
 
   it('survives a checkpoint that is taken before the entry is committed', async () => {
     const { broker, journal, taken } = await withOneTaken();
     journal.faults.holdCommits = true;
-    const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
+    const sent = broker.send([message(OUT)], { form: 'transaction', allOrNothing: true, acks: [taken] });
     const checkpoint = broker.checkpoint();
     journal.faults.holdCommits = false;
     journal.commit();
@@ -103,18 +110,25 @@ describe('acknowledging in the entry of a send', () => {
     expect(stats((await opened(journal.image())).broker)).toEqual(WENT_OVER);
   });
 
-  it('skips stale tokens, and works for queues that are not journaled', async () => {
+  it("skips the stale tokens of a single node's transaction, and works for queues that are not journaled", async () => {
     const { broker, taken } = await withOneTaken();
     const memory = 'memory' as ChannelName;
     await broker.change([{ do: 'create-queue', channel: memory, settings: { durable: false } }]);
     await broker.send([message(memory)], {
+      form: 'transaction',
+      allOrNothing: true,
       acks: [
         { ...taken, attempt: 7 },
         { ...taken, sequence: 99 },
       ],
     });
     expect(stats(broker)).toEqual(STAYED);
-    await broker.send([message(memory)], { acks: [taken] });
+    await broker.send([message(memory)], {
+      form: 'move',
+      allOrNothing: false,
+      onlyAsLeader: false,
+      acks: [taken],
+    });
     expect(stats(broker)).toEqual([0, 0, 0]);
     expect(broker.queueStats(memory)?.ready).toBe(2);
   });
@@ -125,7 +139,7 @@ describe('acknowledging in the entry of a send', () => {
       for (const isLost of [false, true]) {
         const { broker, journal, clock, taken } = await withOneTaken(1000);
         journal.faults.holdCommits = true;
-        const sent = broker.send([message(OUT)], { allOrNothing: true, acks: [taken] });
+        const sent = broker.send([message(OUT)], { form: 'transaction', allOrNothing: true, acks: [taken] });
         const others: Promise<unknown>[] = [];
         if (what === 'a nack')
           others.push(
@@ -158,7 +172,7 @@ describe('acknowledging in the entry of a send', () => {
       const [groupedQueue, group] = ['f', 'f.g.a'] as ChannelName[];
       const settings = { subChannelMarks: ['.g.'] };
       await broker.change([{ do: 'create-queue', channel: groupedQueue!, settings }]);
-      await broker.send([message(group!)]);
+      await broker.send([message(group!)], { form: 'send' });
       const request = {
         channel: groupedQueue!,
         max: 1,
@@ -167,9 +181,11 @@ describe('acknowledging in the entry of a send', () => {
       } as const;
       const acks = await broker.receive(request);
       journal.faults.holdCommits = true;
-      const sent = [broker.send([message(OUT)], { acks })];
+      const sent = [
+        broker.send([message(OUT)], { form: 'move', allOrNothing: false, onlyAsLeader: false, acks }),
+      ];
       if (withCheckpoint) void broker.checkpoint();
-      sent.push(broker.send([message(group!)]));
+      sent.push(broker.send([message(group!)], { form: 'send' }));
       journal.faults.holdCommits = false;
       journal.commit();
       await Promise.all(sent);
@@ -181,9 +197,9 @@ describe('acknowledging in the entry of a send', () => {
   );
 });
 
-describe('a send that needs valid acknowledgements', () => {
+describe('a move', () => {
   const commit = (broker: OpenBroker, acks: readonly Delivery[]): Promise<unknown> =>
-    broker.send([message(OUT)], { acks, allOrNothing: true, needsValidAcks: true });
+    broker.send([message(OUT)], { form: 'move', allOrNothing: true, onlyAsLeader: false, acks });
   const LOST = { kind: 'lease-lost' };
 
   it('is refused if it has one delivery twice', async () => {

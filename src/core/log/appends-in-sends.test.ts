@@ -48,7 +48,10 @@ describe('events appended in the entry of a send', () => {
   it('are stored with its messages, also after a restart, and in order with plain appends', async () => {
     const { broker, journal } = await made();
     await broker.append([message(LOG, 'a')]);
-    await broker.send([message(QUEUE, 'm')], { append: [message(LOG, 'b'), message(LOG, 'c')] });
+    await broker.send([message(QUEUE, 'm')], {
+      form: 'send',
+      append: [message(LOG, 'b'), message(LOG, 'c')],
+    });
     await broker.append([message(LOG, 'd')]);
     for (const each of [broker, (await opened(journal.image())).broker]) {
       expect(await events(each)).toEqual(['1 a', '2 b', '3 c', '4 d']);
@@ -59,7 +62,7 @@ describe('events appended in the entry of a send', () => {
   it('are copied to the targets of their log', async () => {
     const { broker } = await made();
     broker.setFanOut(LOG, [{ queue: COPY }]);
-    await broker.send([message(QUEUE, 'm')], { append: [message(LOG, 'b')] });
+    await broker.send([message(QUEUE, 'm')], { form: 'send', append: [message(LOG, 'b')] });
     expect(await messages(broker, COPY)).toEqual(['b']);
   });
 
@@ -67,7 +70,7 @@ describe('events appended in the entry of a send', () => {
     const { broker, journal } = await made();
     await broker.append([message(LOG, 'before')]);
     journal.faults.holdCommits = true;
-    const sent = broker.send([message(QUEUE, 'm')], { append: [message(LOG, 'b')] });
+    const sent = broker.send([message(QUEUE, 'm')], { form: 'send', append: [message(LOG, 'b')] });
     expect(await events(broker)).toEqual(['1 before']);
     const after = (await opened(journal.image())).broker;
     expect([await events(after), await messages(after)]).toEqual([['1 before'], []]);
@@ -76,23 +79,26 @@ describe('events appended in the entry of a send', () => {
     await sent;
     expect(await events(broker)).toEqual(['1 before', '2 b']);
     journal.faults.failNextGroup = new BrokerError('unavailable', 'disk');
-    await expect(broker.send([message(QUEUE, 'n')], { append: [message(LOG, 'c')] })).rejects.toThrow('disk');
+    await expect(
+      broker.send([message(QUEUE, 'n')], { form: 'send', append: [message(LOG, 'c')] }),
+    ).rejects.toThrow('disk');
     expect([await events(broker), await messages(broker)]).toEqual([['1 before', '2 b'], ['m']]);
-    await broker.send([message(QUEUE, 'o')], { append: [message(LOG, 'd')] });
+    await broker.send([message(QUEUE, 'o')], { form: 'send', append: [message(LOG, 'd')] });
     expect(await events((await opened(journal.image())).broker)).toEqual(['1 before', '2 b', '3 d']);
   });
 
   it('are not stored when the whole batch is refused, but are when one message is', async () => {
     const { broker } = await made();
-    await broker.send([message(FULL, 'only')]);
+    await broker.send([message(FULL, 'only')], { form: 'send' });
     const append = [message(LOG, 'x')];
     const refused = await broker.send([message(QUEUE, 'm'), message(FULL, 'n')], {
+      form: 'send',
       allOrNothing: true,
       append,
     });
     expect(refused.map(({ ok }) => ok)).toEqual([false, false]);
     expect(await events(broker)).toEqual([]);
-    const partly = await broker.send([message(QUEUE, 'm'), message(FULL, 'n')], { append });
+    const partly = await broker.send([message(QUEUE, 'm'), message(FULL, 'n')], { form: 'send', append });
     expect(partly.map(({ ok }) => ok)).toEqual([true, false]);
     expect(await events(broker)).toEqual(['1 x']);
   });
@@ -100,9 +106,11 @@ describe('events appended in the entry of a send', () => {
   it('reject the send, with nothing stored, when their log is missing', async () => {
     const { broker } = await made();
     const append = [message('none' as ChannelName, 'x')];
-    await expect(broker.send([message(QUEUE, 'm')], { append })).rejects.toMatchObject({ kind: 'not-found' });
+    await expect(broker.send([message(QUEUE, 'm')], { form: 'send', append })).rejects.toMatchObject({
+      kind: 'not-found',
+    });
     expect(await messages(broker)).toEqual([]);
-    await broker.send([message(QUEUE, 'm')]);
+    await broker.send([message(QUEUE, 'm')], { form: 'send' });
     expect(await messages(broker)).toEqual(['m']);
   });
 });
