@@ -118,6 +118,8 @@ export interface OpenBroker extends OwnBroker {
   sampleQueue(name: ChannelName): QueueSample | undefined;
   /** The progress of the clients that subscribe to a log, by its real name. Empty without the leadership. */
   sampleSubscribers(log: ChannelName): readonly SubscriberSample[];
+  /** For tests: throws if a queue breaks a rule of `queue/invariants.ts`. */
+  checkInvariants(): void;
   /** A queue's message groups, by its real name. Undefined without the queue or the leadership. */
   groupsOf(name: ChannelName): QueueGroups | undefined;
   /** One for each client that subscribes to the log. */

@@ -58,6 +58,7 @@ import { inspectGroups } from './queue/inspect/groups.ts';
 import { inspect } from './queue/inspect/inspector.ts';
 import { LiveQueueGroups } from './queue/inspect/queue-groups.ts';
 import { LiveQueueSample } from './queue/inspect/sample.ts';
+import { checkInvariants } from './queue/invariants.ts';
 import type { QueueSample, SubscriberSample } from './progress-types.ts';
 import type { NodeLeases } from './reclaim-types.ts';
 import { whileStopping } from './lease-ends.ts';
@@ -325,6 +326,11 @@ export class LocalBroker implements OpenBroker {
 
   hasOutboxMessageFor(channel: ChannelName): Promise<boolean> {
     return this.#outboxPort?.hasMessageFor(channel) ?? Promise.resolve(false);
+  }
+
+  checkInvariants(): void {
+    for (const queue of this.#core.queues.byId.values())
+      if (!queue.isGroup) checkInvariants(queue.groupedQueue, this.#core);
   }
 
   sampleQueue(name: ChannelName): QueueSample | undefined {

@@ -1,3 +1,4 @@
+import type { OpenBroker } from '../../src/core/broker.ts';
 import type { Streams } from '../../src/app/cluster/streams.ts';
 import { TakeOverFailed } from '../../src/app/instance.ts';
 import { silentLog } from '../../src/base/log.ts';
@@ -45,6 +46,8 @@ export abstract class BaseProcess {
   onCheckpoint: (() => void) | undefined;
   /** Whether this node leads the controller partition. */
   abstract readonly isLeader: boolean;
+  /** The broker that it has opened last for each partition. */
+  readonly brokers = new Map<number, OpenBroker>();
   #cache: JournalCache | undefined;
   readonly #world: BaseWorld;
   readonly #journals: readonly Connected[];

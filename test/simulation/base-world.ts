@@ -145,11 +145,20 @@ export abstract class BaseWorld<Process extends BaseProcess = BaseProcess> {
         this.time.step(this.time.now + 10);
         await ticks.next();
         if (this.#failure !== undefined) throw this.#failure;
+        this.#checkQueues();
         this.check();
       }
     } finally {
       ticks.end();
     }
+  }
+
+  /** Only the process that has run in this step can have changed its queues. */
+  #checkQueues(): void {
+    const { running } = this.time;
+    for (const { process } of this.machines)
+      if (process !== undefined && process.clock === running && !running.ended)
+        for (const broker of process.brokers.values()) broker.checkInvariants();
   }
 }
 

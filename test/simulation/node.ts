@@ -144,9 +144,9 @@ export class NodeProcess extends BaseProcess {
   }
 
   /** Without `lastCheckpoint`, even a fenced leader tries to write one, which the fencing has to refuse. */
-  #open({ journal, leadership }: BrokerRequest): Promise<OpenBroker> {
+  async #open({ journal, leadership }: BrokerRequest): Promise<OpenBroker> {
     const { bug, seed } = this.#world;
-    return openBroker({
+    const broker = await openBroker({
       journal: withJournalBug(journal, bug),
       clock: this.clock,
       log: this.#world.logOf(this.name),
@@ -154,6 +154,8 @@ export class NodeProcess extends BaseProcess {
       limits: LIMITS,
       leadership: bug === 'lease-not-checked' ? UNCONTESTED : leadership,
     });
+    this.brokers.set(0, broker);
+    return broker;
   }
 
   async #prepare(broker: OpenBroker): Promise<OpenBroker> {

@@ -92,7 +92,7 @@ export class EnqueueFaults {
     const waiting = this.#stillHeld(this.#reordered.get(groupedQueue.base));
     if (waiting !== undefined) {
       // During a rewind, messages keep their sequence. The wait then ends by its deadline.
-      if (groupedQueue.paused > 0) return;
+      if (groupedQueue.isRewinding) return;
       this.#reordered.delete(groupedQueue.base);
       const newSequence = groupedQueue.nextSequence++;
       core.queues.table.extrasOf(waiting.slot).delayedTo = core.clock.now();

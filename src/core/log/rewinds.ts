@@ -60,7 +60,6 @@ export class Rewinds {
         `Cannot rewind queue '${groupedQueue.base.name}': it is not durable`,
       );
     refuseWhenFarBehind(this.#core);
-    groupedQueue.paused++;
     this.active++;
     const before = groupedQueue.rewinding;
     const work = (async () => {
@@ -74,7 +73,6 @@ export class Rewinds {
     } finally {
       if (groupedQueue.rewinding === ended) groupedQueue.rewinding = undefined;
       this.active--;
-      groupedQueue.paused--;
       this.#core.queues.touch(groupedQueue);
       this.#queues.dispatcher.serveDirty();
     }

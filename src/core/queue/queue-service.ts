@@ -38,6 +38,8 @@ import { LapsedLeases } from './settle/lapsed-leases.ts';
 import type { DeadLetterLogs } from './dead-letter/dead-letter-routes.ts';
 import { PendingDeadLetters, type Destination } from './dead-letter/pending-dead-letters.ts';
 import { Mover } from './dead-letter/mover.ts';
+import { PostponedQueues } from './limits/postponed-queues.ts';
+import { QueueLimits } from './limits/queue-limits.ts';
 import { Purger } from './settle/purger.ts';
 import { Returns } from './settle/returns.ts';
 import { Settlements } from './settle/settlements.ts';
@@ -86,6 +88,7 @@ export class QueueService {
   readonly #unanswered: UnansweredSettlements;
   readonly #lapsed: LapsedLeases;
   readonly returns: Returns;
+  readonly #limits: QueueLimits;
   readonly #sweeper: Sweeper;
   readonly #purger: Purger;
   readonly deadLetters: DeadLetters;
@@ -116,15 +119,22 @@ export class QueueService {
     this.bodies = bodies;
     this.admission = admission;
     this.executor = executor;
-    const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters });
+    const postponed = new PostponedQueues((groupedQueue) => {
+      core.queues.touch(groupedQueue);
+      this.dispatcher.serveDirty();
+    });
+    const limits = new QueueLimits(core, deadLetters.takeEvictions(), postponed);
+    this.#limits = limits;
+    core.queues.connectLimits(limits);
+    const dispatcher = new Dispatcher(core, { channels, bodies, effects, deadLetters, limits, postponed });
     this.dispatcher = dispatcher;
     this.#enqueuer = new Enqueuer(core, { channels, deadLetters, admission, dispatcher, executor });
     this.#lapsed = lapsed;
     const serveDirty = (): void => dispatcher.serveDirty();
-    this.browser = new Browser(core, { channels, bodies, effects, mover, deadLetters, serveDirty });
-    const returns = new Returns(core, { effects, deadLetters, lapsed, admission: this.admission });
+    this.browser = new Browser(core, { channels, bodies, effects, mover, limits, serveDirty });
+    const returns = new Returns(core, { effects, deadLetters, limits, lapsed, admission: this.admission });
     this.returns = returns;
-    this.#sweeper = new Sweeper(core, { deadLetters, returns, overdue });
+    this.#sweeper = new Sweeper(core, { limits, returns, overdue });
     this.#purger = new Purger(core, {
       channels,
       effects,
@@ -137,7 +147,7 @@ export class QueueService {
       slotOf: (token) => this.#settlements.slotOf(token),
       settle: (request) => this.settle(request),
     });
-    const shared = { channels, bodies, effects, deadLetters, serveDirty, waits: new LockWaits(core) };
+    const shared = { channels, bodies, effects, deadLetters, limits, serveDirty, waits: new LockWaits(core) };
     this.locks = new LockService(core, { ...shared, returns, ids: lockIds });
     this.heldLeases = new HeldLeases(core, { effects, returns, locks: this.locks, overdue });
     this.chosen = new ChosenDeliveries(core, shared);
@@ -165,7 +175,7 @@ export class QueueService {
       for (let id = retention.pop(now); id >= 0; id = retention.pop(now)) {
         const groupedQueue = byId.get(id)?.groupedQueue;
         if (groupedQueue !== undefined && groupedQueue.settings.retentionMs > 0)
-          this.#sweeper.retire(groupedQueue, now);
+          this.#sweeper.checkRetention(groupedQueue, now);
       }
     };
     return { deadlines: retention, run: retire };
@@ -410,6 +420,7 @@ export class QueueService {
     this.locks.forget(groupedQueue);
     this.#core.queues.groupStates.clear(groupedQueue);
     this.#lapsed.forget(groupedQueue);
+    this.#limits.forget(groupedQueue);
     // Clear the counts of a queue that holds the broker's own state. A deleted queue's counts are added to the totals, which
     // never included such a queue.
     if (this.#core.events.holdsState({ channel: groupedQueue.base.name, settings: groupedQueue.settings }))

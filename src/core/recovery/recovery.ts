@@ -1,3 +1,4 @@
+import { isPastRetention, isPastTtl } from '../queue/state/ages.ts';
 import { State } from '../queue/state/message-table.ts';
 import type { ChannelName } from '../channel-name.ts';
 import type { CoreContext } from '../core-context.ts';
@@ -219,8 +220,8 @@ export class Recovery implements RecordVisitor {
     return (
       leaseEndsAt !== undefined &&
       !deadLetters.overLimit(queue, slot) &&
-      !deadLetters.pastLife(slot, leaseEndsAt) &&
-      !deadLetters.pastRetention(queue.groupedQueue, slot, leaseEndsAt)
+      !isPastTtl(this.#parts.core, slot, leaseEndsAt) &&
+      !isPastRetention(this.#parts.core, queue.groupedQueue, slot, leaseEndsAt)
     );
   }
 

@@ -79,6 +79,7 @@ export class CommitRun {
   async run(step: Step): Promise<void> {
     await ('call' in step ? this.#make(step.call, step.way) : this.#restart(step.restart));
     await quiet(this.#life);
+    this.#life.broker.checkInvariants();
     expect(await viewOf(this.#life.broker, this.#locks)).toEqual(this.#model.view);
   }
 

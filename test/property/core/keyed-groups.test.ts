@@ -164,6 +164,7 @@ class Run {
     else if (choice < 94) await this.broker.checkpoint();
     else if (choice < 98) await this.regroup();
     else await this.crash();
+    this.broker.checkInvariants();
   }
 }
 

@@ -152,6 +152,7 @@ export class LogRun {
         break;
     }
     await this.#check();
+    this.#broker.checkInvariants();
   }
 
   #log(log: LogName): ModelLog {

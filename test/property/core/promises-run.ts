@@ -202,6 +202,7 @@ export class PromisesRun {
     }
     if (step.flag) await nextTurn();
     if (!this.#held) await this.#calm();
+    if (step.flag || !this.#held) this.#broker.checkInvariants();
   }
 
   /** A caller waits for this, and must get an answer once the disk works again. */

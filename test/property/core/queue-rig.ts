@@ -251,6 +251,7 @@ export abstract class QueueRig {
     await new Promise<void>((resolve) => setImmediate(resolve));
     await Promise.all(this.outstanding);
     this.outstanding = [];
+    this.broker.checkInvariants();
     this.takeHanded();
     if (!this.model.held) for (const m of this.model.messages.values()) m.early = false;
     this.seen = inside(this.journal.memory);

@@ -54,6 +54,7 @@ it.each([true, false])(
           await broker.settle({ tokens, settlement: kind === 'ack' ? { kind } : RELEASE });
           for (const { sequence } of tokens) model[sequence - 1]!.isReady = kind === 'release';
         }
+        broker.checkInvariants();
       }
     });
     await fc.assert(property, { seed: 1, numRuns: 40 });

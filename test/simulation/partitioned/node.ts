@@ -233,6 +233,7 @@ export class PartitionedProcess extends BaseProcess {
   async #openWatched(options: BrokerOptions, node: ClusterNode): Promise<OpenBroker> {
     const partition = options.peerPartitions?.partition ?? CONTROLLER;
     const broker = await openBroker(options);
+    this.brokers.set(partition, broker);
     const [receive, consume] = [broker.receive.bind(broker), broker.consume.bind(broker)];
     const watcher = (): ((deliveries: readonly Delivery[]) => readonly Delivery[]) => {
       const epoch = node.own.get(partition)?.leadership.epoch ?? 0;

@@ -12,7 +12,7 @@ import { DamagedBytes } from '../../ports/journal.ts';
 import { notLeader } from '../../ports/leadership.ts';
 import type { Mover } from '../dead-letter/mover.ts';
 import { MessageOut } from '../dispatch/delivery.ts';
-import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import { reportDrop } from '../reports/drops.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
 import type { Bodies } from '../state/bodies.ts';
@@ -26,7 +26,7 @@ interface Parts {
   readonly bodies: Bodies;
   readonly effects: Effects;
   readonly mover: Mover;
-  readonly deadLetters: DeadLetters;
+  readonly limits: QueueLimits;
   readonly serveDirty: () => void;
 }
 
@@ -122,7 +122,7 @@ export class Browser {
     // An expired message can still be waiting to reach the front.
     const now = this.#core.clock.now();
     const mayHaveExpired = queue.groupedQueue.expiry !== undefined && search.stateOf(found) === 'ready';
-    if (mayHaveExpired && this.#parts.deadLetters.endLife(queue, slot, { now })) return { status: 'gone' };
+    if (mayHaveExpired && this.#parts.limits.expireIfDue(queue, slot, now)) return { status: 'gone' };
     try {
       const reading = this.#parts.mover.move(queue, slot, {
         target: to,

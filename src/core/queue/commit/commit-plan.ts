@@ -31,7 +31,7 @@ export interface PlannedSettlement extends PlannedMessage {
   readonly given: CommittedSettlement;
   /** The encoded replacement. */
   readonly content: Uint8Array | undefined;
-  readonly death: DeadLetterReason | undefined;
+  readonly death: 'rejected' | 'max-receives' | undefined;
   /** As in a requeue record. Unused for an acknowledgement. */
   readonly delayedTo: number;
   readonly uncounted: boolean;

@@ -1,9 +1,9 @@
-import { expiryTime } from '../../../base/expiry.ts';
 import { Slice } from '../../../base/slices.ts';
 import { countDrops, reportDrop } from '../reports/drops.ts';
 import { afterJump } from '../../../base/clock.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
+import { BrokerError } from '../../errors.ts';
 import type { OutgoingMessage, Provenance } from '../../message.ts';
 import { encodeMessage, MessageView } from '../../message-codec.ts';
 import { setAsidePicked } from './damaged-bodies.ts';
@@ -11,12 +11,10 @@ import { DamagedBytes } from '../../ports/journal.ts';
 import { ByteWriter } from '../../../base/bytes.ts';
 import type { Admission } from '../enqueue/admission.ts';
 import type { Bodies } from '../state/bodies.ts';
-import { countedDelayed, exceeds } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
 import type { Effects } from '../state/effects.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
-import { State } from '../state/message-table.ts';
-import { readyExpiryTime, type Finished } from '../state/pauses.ts';
+import type { Queue } from '../state/grouped-queue.ts';
+import { isPastTtl } from '../state/ages.ts';
 import { HeldDeadLetterRetries } from './held-dead-letter-retries.ts';
 import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.ts';
 import type { PendingDeadLetters } from './pending-dead-letters.ts';
@@ -31,18 +29,17 @@ import {
 } from '../reports/departures.ts';
 import { isReporting } from '../reports/reporting.ts';
 import { RouteTargets } from './route-targets.ts';
-import { expireGroupWith } from '../limits/group-expiry.ts';
 
 /** Pause before retrying a dead letter that could not be moved. */
 const RETRY_MS = 1000;
 const UNSLICED_READS = 500;
-/**
- * Trimming may pause only if it has more than this many messages to drop. That is more than one send can add, so a sender
- * finds the queue within its limits. A lowered limit can take several ticks.
- */
-const TRIMMED_AT_ONCE_MAX = 20_000;
-/** How many messages one dispatch removes that have expired behind the front of their queue. The sweeper removes the rest in later turns. */
-const EXPIRED_AT_ONCE_MAX = 10_000;
+
+/** Each removes a message from any state. `ttl` returns a promise if the body of the dead letter has to be read first. */
+export interface Evictions {
+  ttl(queue: Queue, slot: number): Promise<void> | undefined;
+  length(queue: Queue, slot: number): void;
+  retention(queue: Queue, slot: number): void;
+}
 
 /** Chooses the target of a dead letter and moves it there in one journal entry. */
 export class DeadLetters {
@@ -58,9 +55,7 @@ export class DeadLetters {
   /** The last pending body read of each queue. Later dead letters wait for it, to keep their order. */
   readonly #reads = new Map<Queue, Promise<Uint8Array>>();
   readonly #slice = new Slice();
-  /** The queues whose trimming has paused. */
-  readonly #trimming = new WeakSet<Queue>();
-  #expiredAtFront = 0;
+  #areEvictionsTaken = false;
 
   constructor(
     core: CoreContext,
@@ -107,80 +102,24 @@ export class DeadLetters {
     this.#routes.logs = logs;
   }
 
-  /**
-   * Whether the message's TTL has ended. It is false for a ready message that has just arrived, until dispatch has offered
-   * it to waiting receivers.
-   */
-  pastLife(slot: number, now: number): boolean {
-    const store = this.#core.queues;
-    const expiresAt = store.table.extras.get(slot)?.expiresAt ?? 0;
-    if (expiresAt === 0 || expiresAt > now) return false;
-    const { groupedQueue } = store.queueOf(slot);
-    if (groupedQueue.landed?.has(slot) === true && store.table.state(slot) === State.ready) return false;
-    return expiresAt <= this.#expiryTimeOf(groupedQueue, slot, now);
-  }
-
-  /** Like `pastLife`, for the queue's retention period. */
-  pastRetention(groupedQueue: GroupedQueue, slot: number, now: number): boolean {
-    const { retentionMs } = groupedQueue.settings;
-    if (retentionMs <= 0) return false;
-    const endsAt = this.#core.queues.table.enqueuedAt(slot) + retentionMs;
-    return endsAt <= now && endsAt <= this.#expiryTimeOf(groupedQueue, slot, now);
-  }
-
-  #expiryTimeOf(groupedQueue: GroupedQueue, slot: number, now: number): number {
-    const { clock, queues } = this.#core;
-    return queues.table.state(slot) === State.ready
-      ? readyExpiryTime(clock, groupedQueue, now)
-      : expiryTime(clock, now);
-  }
-
-  /** Removes a message past its TTL or retention, else returns false. `later` collects pending disk reads. */
-  endLife(
-    queue: Queue,
-    slot: number,
-    { now, later }: { readonly now: number; readonly later?: Promise<void>[] },
-  ): boolean {
-    if (this.pastLife(slot, now)) {
-      const leaving = this.moveToDeadLetter(queue, slot, 'expired');
-      if (leaving !== undefined) later?.push(leaving);
-      return true;
-    }
-    if (!this.pastRetention(queue.groupedQueue, slot, now)) return false;
-    this.retire(queue, slot);
-    return true;
-  }
-
-  /** Starts a new count towards `EXPIRED_AT_ONCE_MAX`. */
-  beginDispatch(): void {
-    this.#expiredAtFront = 0;
-  }
-
-  /** Counts one more expiry at a queue's front. False: leave it to the sweeper. */
-  mayExpireAtFront(): boolean {
-    return this.#expiredAtFront++ < EXPIRED_AT_ONCE_MAX;
-  }
-
-  /** Removes the expired messages that have reached the front of a queue with `QueueSettings.expiry`. */
-  expireFront(queue: Queue, later?: Promise<void>[]): void {
-    const { table } = this.#core.queues;
-    const { expiry, paused } = queue.groupedQueue;
-    if (expiry === undefined || table.extras.size === 0 || paused > 0) return;
-    const now = this.#core.clock.now();
-    for (let slot = queue.next(table); slot >= 0; slot = queue.next(table)) {
-      if (!this.pastLife(slot, now) || !this.mayExpireAtFront()) return;
-      const leaving = this.moveToDeadLetter(queue, slot, 'expired');
-      if (leaving !== undefined) later?.push(leaving);
-    }
-  }
-
-  /** Removes a message that is past the retention period. */
-  retire(queue: Queue, slot: number): void {
-    queue.groupedQueue.expired++;
-    reportDrop(this.#core, { queue, slot }, 'retention', () => ({
-      reason: `it is older than the retention period of ${queue.groupedQueue.settings.retentionMs / 1000} s`,
-    }));
-    this.#drop(queue, slot);
+  /** Returns the means to remove a message for its age or its queue's length. `QueueLimits` takes them, and nothing else can. */
+  takeEvictions(): Evictions {
+    if (this.#areEvictionsTaken) throw new BrokerError('internal', 'Only QueueLimits may evict messages');
+    this.#areEvictionsTaken = true;
+    return {
+      ttl: (queue, slot) => {
+        queue.groupedQueue.expired++;
+        return this.#deadLetter(queue, slot, 'expired');
+      },
+      length: (queue, slot) => void this.#deadLetter(queue, slot, 'overflow'),
+      retention: (queue, slot) => {
+        queue.groupedQueue.expired++;
+        reportDrop(this.#core, { queue, slot }, 'retention', () => ({
+          reason: `it is older than the retention period of ${queue.groupedQueue.settings.retentionMs / 1000} s`,
+        }));
+        this.#drop(queue, slot);
+      },
+    };
   }
 
   /** Whether the message has reached its delivery limit. A queue's limit is suspended while the target that it needs is missing or being deleted. */
@@ -207,12 +146,16 @@ export class DeadLetters {
    * Dead-letters a message from any state, or drops it if there is no target. Returns a promise if its body
    * has to be read first.
    */
-  moveToDeadLetter(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
+  moveToDeadLetter(
+    queue: Queue,
+    slot: number,
+    reason: 'rejected' | 'max-receives',
+  ): Promise<void> | undefined {
+    return this.#deadLetter(queue, slot, reason);
+  }
+
+  #deadLetter(queue: Queue, slot: number, reason: DeadLetterReason): Promise<void> | undefined {
     const { groupedQueue } = queue;
-    if (reason === 'expired') {
-      groupedQueue.expired++;
-      expireGroupWith(this.#core, queue, slot);
-    }
     const target = this.#targetOf(queue, slot, reason);
     if (target === undefined) {
       this.#dropWithoutTarget(queue, slot, reason);
@@ -314,7 +257,7 @@ export class DeadLetters {
       const until = afterJump(clock) + RETRY_MS;
       // Keep an expired message's position. At the tail it would outlive newer messages, which a length limit would then
       // drop in its place.
-      if (this.pastLife(slot, clock.now())) queues.putDelayed(queue, slot, until);
+      if (isPastTtl(this.#core, slot, clock.now())) queues.putDelayed(queue, slot, until);
       else queues.hideUntilRetry(queue, slot, until);
     }
     scheduler.poke();
@@ -339,29 +282,6 @@ export class DeadLetters {
     }
     const settings = queue.groupedQueue.settings.deadLetter;
     return settings?.reasons.includes(reason) === true ? settings.target : undefined;
-  }
-
-  /** Drops from the front of the highest priority until the queue is within its length limits. Returns false if it has paused. */
-  trim(finished: Finished, queue: Queue, mustPause?: () => boolean): boolean {
-    const { settings, keyed } = finished;
-    const load = keyed === undefined ? queue : finished;
-    const delayed = countedDelayed(finished);
-    const isOver = (share: number): boolean =>
-      exceeds(settings.maxLength, load.ready * share + delayed.messages) ||
-      exceeds(settings.maxLengthBytes, load.readyBytes * share + delayed.bytes);
-    const mayPause =
-      this.#trimming.delete(queue) ||
-      (load.ready > TRIMMED_AT_ONCE_MAX && isOver(1 - TRIMMED_AT_ONCE_MAX / load.ready));
-    while (isOver(1) && load.ready > 0) {
-      if (mayPause && mustPause?.() === true) {
-        this.#trimming.add(queue);
-        return false;
-      }
-      const member = keyed?.oldest() ?? queue;
-      void this.moveToDeadLetter(member, member.next(this.#core.queues.table), 'overflow');
-    }
-    this.expireFront(queue);
-    return true;
   }
 
   /** Targets of a message that a full queue rejects, for the caller to write. Undefined if routing fails. */

@@ -3,8 +3,7 @@ import { dropsHead } from '../state/bounds.ts';
 import { hasWaitingConsumer } from '../limits/demand.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { State } from '../state/message-table.ts';
-import type { Finished } from '../state/pauses.ts';
-import type { Leftovers } from './leftovers.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 
 /**
  * The most new messages whose order of arrival is kept during a pause, because each dispatch goes through them again. If
@@ -13,9 +12,9 @@ import type { Leftovers } from './leftovers.ts';
 const KEPT_IN_ORDER_MAX = 256;
 
 interface Parts {
-  readonly leftovers: Leftovers;
-  /** Dispatches from the queue. Returns the queue if its dispatch has finished, so that its TTL and length limits apply now. */
-  readonly serve: (queue: GroupedQueue) => Finished | undefined;
+  readonly limits: QueueLimits;
+  /** Dispatches from the queue. Returns whether its limits apply now. */
+  readonly serve: (queue: GroupedQueue) => boolean;
 }
 
 /**
@@ -36,7 +35,7 @@ export class ArrivalOrder {
   serve(queue: GroupedQueue, newlyEnqueued: readonly number[]): void {
     queue.newlyEnqueued = undefined;
     const rest = this.#mattersFor(queue, newlyEnqueued) ? this.#serveSingly(queue, newlyEnqueued) : undefined;
-    if (rest === undefined && this.#parts.serve(queue) !== undefined) return;
+    if (rest === undefined && this.#parts.serve(queue)) return;
     const unserved = rest ?? newlyEnqueued;
     if (unserved.length <= KEPT_IN_ORDER_MAX) this.#keep(queue, unserved);
   }
@@ -52,7 +51,8 @@ export class ArrivalOrder {
     const { expiry } = queue;
     if (queue.hasGroupKey) return false;
     const level = table.priority(slots[0] as number);
-    const mayUncoverExpired = expiry !== undefined && queue.grown.size > 0 && table.extras.size > 0;
+    const mayUncoverExpired =
+      expiry !== undefined && this.#parts.limits.mayBeOverLength(queue) && table.extras.size > 0;
     if (!mayUncoverExpired && slots.every((slot) => table.priority(slot) === level)) return false;
     const hasExpired =
       expiry !== undefined &&
@@ -77,19 +77,17 @@ export class ArrivalOrder {
     const slots = this.#readyOf(queue, newlyEnqueued);
     for (const slot of slots) store.pick(base, slot);
     queue.priorityTurns = priorityTurns;
-    // Mark the queue as dirty, so that putting a message back does not schedule another dispatch. That dispatch would repeat
-    // this loop for as long as a pause lasts.
-    queue.dirty = true;
     let pausedAt = -1;
-    for (const [i, slot] of slots.entries()) {
-      if (base.deleted) store.discardPicked(slot);
-      else store.putBack(base, slot);
-      if (base.deleted || pausedAt >= 0) continue;
-      const finished = this.#parts.serve(queue);
-      if (finished === undefined) pausedAt = i;
-      else if (!finished.base.deleted) this.#parts.leftovers.removeAfter(finished, slot);
-    }
-    queue.dirty = false;
+    // A dispatch that each step scheduled would repeat this loop for as long as a pause lasts.
+    queue.dispatchInSteps(() => {
+      for (const [i, slot] of slots.entries()) {
+        if (base.deleted) store.discardPicked(slot);
+        else store.putBack(base, slot);
+        if (base.deleted || pausedAt >= 0) continue;
+        if (!this.#parts.serve(queue)) pausedAt = i;
+        else if (!queue.base.deleted) this.#parts.limits.applyAfterOffer(queue, slot);
+      }
+    });
     // Schedule a dispatch for the messages that a consumer's callback or a dead letter has added meanwhile.
     if (queue.newlyEnqueued !== undefined) store.touch(queue);
     return pausedAt < 0 ? undefined : slots.slice(pausedAt);

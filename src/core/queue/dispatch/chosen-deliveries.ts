@@ -5,6 +5,7 @@ import type { GroupLock } from '../../lock-types.ts';
 import { notLeader } from '../../ports/leadership.ts';
 import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import { lockLost, requireLock, type HeldLock, type QueueLocks } from '../state/held-lock.ts';
 import type { LockWaits } from '../locks/lock-waits.ts';
 import { refuseWhenFarBehind } from '../state/backlog.ts';
@@ -25,6 +26,7 @@ interface Parts {
   readonly bodies: Bodies;
   readonly effects: Effects;
   readonly deadLetters: DeadLetters;
+  readonly limits: QueueLimits;
   readonly waits: LockWaits;
   readonly serveDirty: () => void;
 }
@@ -42,7 +44,7 @@ export class ChosenDeliveries {
   constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
     this.#parts = parts;
-    this.#picker = new Picker(core, parts.deadLetters);
+    this.#picker = new Picker(core, parts);
     this.#leases = new Leases(core, parts.effects);
     this.#unreadable = new UnreadableBodies(core, this.#picker, parts.serveDirty);
   }
@@ -124,9 +126,7 @@ export class ChosenDeliveries {
       return slot;
     });
     const now = clock.now();
-    const hasEnded = slots.map((slot) =>
-      this.#parts.deadLetters.endLife(queues.queueOf(slot), slot, { now }),
-    );
+    const hasEnded = slots.map((slot) => this.#parts.limits.expireIfDue(queues.queueOf(slot), slot, now));
     if (hasEnded.includes(true)) {
       this.#parts.serveDirty();
       throw notParked(channel, sequences[hasEnded.indexOf(true)]);

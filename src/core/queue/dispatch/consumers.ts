@@ -4,12 +4,11 @@ import { BrokerError } from '../../errors.ts';
 import type { Bodies } from '../state/bodies.ts';
 import type { ConsumePlace } from '../channels.ts';
 import type { ConsumerState, Recipient, Run, Selection } from '../state/consumer-rotation.ts';
-import { pauseOf, Rotation, wantedBy } from '../state/consumer-rotation.ts';
+import { noteRoom, pauseOf, Rotation, wantedBy } from '../state/consumer-rotation.ts';
 import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
-import type { Stop } from '../state/pauses.ts';
+import { noteBlocked, PAUSES, type Stop } from '../state/pauses.ts';
 import type { Leases } from './leases.ts';
-import { hasLeftovers } from './leftovers.ts';
 import type { Picker } from './picker.ts';
 import type { Consumer, ConsumeRequest } from '../../queue-types.ts';
 import type { UnreadableBodies } from './unreadable-bodies.ts';
@@ -31,17 +30,6 @@ interface Parts {
  */
 function isLate({ early, selector }: ConsumeRequest): boolean {
   return early !== true || selector !== undefined;
-}
-
-/** The pause of the first consumer that wants messages and cannot get them now. */
-function firstPauseOf(queue: GroupedQueue): Stop {
-  // Check the consumers without credit only if the result could keep messages from being dropped, because there may be
-  // thousands of them.
-  const mayDrop = hasLeftovers(queue) || queue.pause !== undefined || queue.settings.retentionMs > 0;
-  const paused = (mayDrop ? queue.consumers : queue.rotation)?.find(
-    (consumer) => pauseOf(consumer) !== undefined && isServed(queue, consumer) && wantedBy(consumer) > 0,
-  );
-  return (paused && pauseOf(paused)) ?? 'finished';
 }
 
 /** Push consumers, which receive messages while they have credit. */
@@ -84,13 +72,14 @@ export class Consumers {
       creditBytes: request.creditBytes ?? Infinity,
       recipient: rotation.recipientFor(request),
       waitsForMemory: false,
+      blockedSince: undefined,
       cancelled: false,
       link: undefined,
     };
     electIfDue(groupedQueue, table);
     groupedQueue.consumers.push(consumer);
     rotation.join(consumer);
-    groupedQueue.attended = true;
+    groupedQueue.attend();
     if (isLate(request)) groupedQueue.lateConsumers++;
     this.#count++;
     if (request.single === true) admitSingle(groupedQueue, consumer);
@@ -109,8 +98,9 @@ export class Consumers {
         consumer.credit += messages;
         consumer.creditBytes += bytes ?? 0;
         rotation.join(consumer);
+        noteRoom(consumer);
         if (messages < 0) consumer.recipient.isRecalled = true;
-        if (messages < 0 && groupedQueue.pause !== undefined) this.#serveSoon(groupedQueue);
+        if (messages < 0 && this.#isPaused(groupedQueue)) this.#serveSoon(groupedQueue);
         if (messages < 0 || groupedQueue.ready === 0 || consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
@@ -132,7 +122,7 @@ export class Consumers {
     groupedQueue.rotation?.remove(consumer);
     const hasSuccessor = electIfDue(groupedQueue, this.#core.queues.table);
     // Dispatch may have paused for this consumer.
-    if ((hasSuccessor && groupedQueue.ready > 0) || groupedQueue.pause !== undefined)
+    if ((hasSuccessor && groupedQueue.ready > 0) || this.#isPaused(groupedQueue))
       this.#serveSoon(groupedQueue);
   }
 
@@ -180,7 +170,8 @@ export class Consumers {
         turns--;
         continue;
       }
-      if (fed !== 'finished') stop = fed;
+      // `#pauseOfConsumers` decides whether to wait for a connection's output.
+      if (fed !== 'finished' && fed !== 'output') stop = fed;
       if (consumer.selection !== undefined) (unmatched ??= new Set()).add(consumer);
       else if (!consumer.waitsForMemory) {
         // Stop the round. No other consumer can get a message if this consumer could not, unless it is limited to one group
@@ -191,7 +182,32 @@ export class Consumers {
     }
     for (const recipient of recipients) this.#deliver(groupedQueue, recipient);
     if (recipients.length > 0) return 'dispatched';
-    return stop !== 'finished' || isExhausted ? stop : firstPauseOf(groupedQueue);
+    return stop !== 'finished' || isExhausted ? stop : this.#pauseOfConsumers(groupedQueue);
+  }
+
+  /** Why a consumer that wants messages, and has not stalled, cannot get one now. */
+  #pauseOfConsumers(queue: GroupedQueue): Stop {
+    // Check the consumers without credit only if the result could keep messages from being dropped, because there may be
+    // thousands of them.
+    const mayDrop = this.#core.queues.limits.awaitsDispatch(queue) || this.#isPaused(queue);
+    const isAwaited = (consumer: ConsumerState): boolean => {
+      const pause = pauseOf(consumer);
+      if (pause === undefined || !isServed(queue, consumer) || wantedBy(consumer) <= 0) return false;
+      return PAUSES[pause] !== 'receiver' || noteBlocked(consumer, this.#core.clock.now());
+    };
+    if (!mayDrop) {
+      const first = queue.rotation?.find(isAwaited);
+      return (first && pauseOf(first)) ?? 'finished';
+    }
+    // Look at all of them, so that several blocked consumers stall together, and not one after another.
+    let stop: Stop = 'finished';
+    for (const consumer of queue.consumers)
+      if (isAwaited(consumer) && stop === 'finished') stop = pauseOf(consumer) ?? stop;
+    return stop;
+  }
+
+  #isPaused(queue: GroupedQueue): boolean {
+    return this.#core.queues.limits.pauseOf(queue) !== undefined;
   }
 
   #next(groupedQueue: GroupedQueue, skipped?: ReadonlySet<ConsumerState>): ConsumerState | undefined {
@@ -217,6 +233,7 @@ export class Consumers {
       consumer.waitsForMemory = true;
       void memory.whenAllowed(nextBytes).then(() => {
         consumer.waitsForMemory = false;
+        noteRoom(consumer);
         if (consumer.cancelled) return;
         this.#core.queues.touch(groupedQueue);
         this.#serveDirty();
@@ -235,6 +252,7 @@ export class Consumers {
           : 0,
     });
     if (typeof slots === 'string') return slots;
+    consumer.blockedSince = undefined;
     consumer.credit -= slots.length;
     const bytes = table.totalLength(slots);
     consumer.creditBytes -= bytes;
@@ -305,8 +323,8 @@ export class Consumers {
   #giveCreditBack({ rotation }: GroupedQueue, { consumer, slots }: Run): void {
     consumer.credit += slots.length;
     rotation?.join(consumer);
-    if (consumer.creditBytes === Infinity) return;
-    for (const slot of slots) consumer.creditBytes += this.#core.queues.table.length(slot);
+    if (consumer.creditBytes !== Infinity) consumer.creditBytes += this.#core.queues.table.totalLength(slots);
+    noteRoom(consumer);
   }
 
   #hand(

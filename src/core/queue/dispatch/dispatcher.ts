@@ -1,5 +1,6 @@
 import type { Holder } from '../../../base/memory/holder.ts';
-import { PostponedQueues } from './postponed-queues.ts';
+import type { PostponedQueues } from '../limits/postponed-queues.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
@@ -14,9 +15,8 @@ import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.ts';
 import { GroupSorter } from './group-sorter.ts';
 import { Leases } from './leases.ts';
-import { hasLeftovers, Leftovers } from './leftovers.ts';
 import { PausedQueues } from './paused-queues.ts';
-import { stillFinished, type Stop } from '../state/pauses.ts';
+import { noteBlocked, type Stop } from '../state/pauses.ts';
 import type { QueueLocks } from '../state/held-lock.ts';
 import type { PickLimits } from './picker.ts';
 import { Picker } from './picker.ts';
@@ -31,6 +31,15 @@ import { Waits } from './waits.ts';
 /** Dispatch checks its time slice only after this many messages of one queue, so that ordinary traffic is never postponed. */
 const UNSLICED_DELIVERIES = 4096;
 
+interface Parts {
+  readonly channels: Channels;
+  readonly bodies: Bodies;
+  readonly effects: Effects;
+  readonly deadLetters: DeadLetters;
+  readonly limits: QueueLimits;
+  readonly postponed: PostponedQueues;
+}
+
 /** Dispatches messages: to waiting receives in order, and to consumers round-robin within their credit. */
 export class Dispatcher {
   readonly #core: CoreContext;
@@ -38,40 +47,33 @@ export class Dispatcher {
   readonly #picker: Picker;
   readonly #leases: Leases;
   readonly #waits: Waits;
-  readonly #deadLetters: DeadLetters;
+  readonly #limits: QueueLimits;
   readonly #unreadable: UnreadableBodies;
   readonly #consumers: Consumers;
   readonly #selections: Selections;
   readonly #newSorter: (groupedQueue: GroupedQueue) => GroupSorter;
-  readonly #postponed = new PostponedQueues((groupedQueue) => {
-    this.#core.queues.touch(groupedQueue);
-    this.serveDirty();
-  });
+  readonly #postponed: PostponedQueues;
   readonly #paused: PausedQueues;
-  readonly #leftovers: Leftovers;
   readonly #arrivalOrder: ArrivalOrder;
   #serving = false;
   #servesSoon = false;
   /** Serves the calls that wait to lock a group of this queue, and the receives that wait in a locked group. */
   serveLocks: ((groupedQueue: GroupedQueue, locks: QueueLocks) => Stop) | undefined;
 
-  constructor(
-    core: CoreContext,
-    parts: { channels: Channels; bodies: Bodies; effects: Effects; deadLetters: DeadLetters },
-  ) {
+  constructor(core: CoreContext, parts: Parts) {
     this.#core = core;
     this.#bodies = parts.bodies;
-    this.#picker = new Picker(core, parts.deadLetters);
+    this.#picker = new Picker(core, parts);
     this.#leases = new Leases(core, parts.effects);
     this.#waits = new Waits(core);
-    this.#deadLetters = parts.deadLetters;
+    this.#limits = parts.limits;
+    this.#postponed = parts.postponed;
     const serveDirty = (): void => {
       this.serveDirty();
     };
-    this.#paused = new PausedQueues(core, serveDirty);
-    this.#leftovers = new Leftovers(core, parts.deadLetters, this.#postponed);
+    this.#paused = new PausedQueues(core, parts.limits, serveDirty);
     this.#arrivalOrder = new ArrivalOrder(core, {
-      leftovers: this.#leftovers,
+      limits: parts.limits,
       serve: (groupedQueue) => this.#paused.report(groupedQueue, this.#serve(groupedQueue)),
     });
     this.#selections = new Selections({ core, bodies: this.#bodies, serveDirty });
@@ -92,7 +94,7 @@ export class Dispatcher {
   serveDirty(): void {
     // Delivery callbacks may re-enter here. The running loop picks up whatever they add.
     if (this.#serving) return;
-    if (this.#core.queues.dirty.length > 0 || this.#paused.isSuspended) this.#serveTurn();
+    if (this.#core.queues.hasDirty || this.#paused.isSuspended) this.#serveTurn();
     else this.#core.scheduler.poke();
   }
 
@@ -117,17 +119,12 @@ export class Dispatcher {
     }
     if (this.#paused.isSuspended) this.#paused.resume();
     this.#serving = true;
-    this.#deadLetters.beginDispatch();
+    this.#limits.beginDispatch();
     try {
-      while (store.dirty.length > 0) {
-        const withLeftovers = this.#serveAll();
-        if (withLeftovers === undefined) break;
-        for (const groupedQueue of withLeftovers) {
-          // Check again that the queue's dispatch has finished, because an earlier queue's dead letters may have arrived in
-          // it.
-          const finished = stillFinished(groupedQueue);
-          if (finished !== undefined) this.#leftovers.remove(finished);
-        }
+      while (store.hasDirty) {
+        const limited = this.#serveAll();
+        if (limited === undefined) break;
+        for (const groupedQueue of limited) this.#limits.applyAfterDispatch(groupedQueue);
       }
     } finally {
       this.#serving = false;
@@ -138,19 +135,17 @@ export class Dispatcher {
   /** Serves the dirty queues. Returns those that may have expired messages, or be over their length limit. */
   #serveAll(): Set<GroupedQueue> | undefined {
     const store = this.#core.queues;
-    let withLeftovers: Set<GroupedQueue> | undefined;
-    while (store.dirty.length > 0) {
-      const groupedQueues = store.dirty;
-      store.dirty = [];
-      for (const groupedQueue of groupedQueues) {
-        groupedQueue.dirty = false;
+    let limited: Set<GroupedQueue> | undefined;
+    while (store.hasDirty) {
+      for (const groupedQueue of store.takeDirty()) {
+        groupedQueue.markClean();
         if (groupedQueue.newlyEnqueued === undefined)
           this.#paused.report(groupedQueue, this.#serve(groupedQueue));
         else this.#arrivalOrder.serve(groupedQueue, groupedQueue.newlyEnqueued);
-        if (hasLeftovers(groupedQueue)) (withLeftovers ??= new Set()).add(groupedQueue);
+        if (this.#limits.awaitsDispatch(groupedQueue)) (limited ??= new Set()).add(groupedQueue);
       }
     }
-    return withLeftovers;
+    return limited;
   }
 
   receive(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -160,7 +155,7 @@ export class Dispatcher {
     const allowed = this.#waitForMemory(groupedQueue, request);
     if (allowed !== undefined) return allowed.then(() => this.#searchOn(place, request));
     const holder = (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
-    this.#deadLetters.beginDispatch();
+    this.#limits.beginDispatch();
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
     this.sorterOf(groupedQueue);
@@ -237,7 +232,7 @@ export class Dispatcher {
     const ofLocks = (locks && this.serveLocks?.(groupedQueue, locks)) ?? 'finished';
     if (groupedQueue.isHandingOver) electIfDue(groupedQueue, this.#core.queues.table);
     this.sorterOf(groupedQueue);
-    if (groupedQueue.paused > 0) return 'rewind';
+    if (groupedQueue.isRewinding) return 'rewind';
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
     while (groupedQueue.ready > 0) {
       // Postpone a long dispatch only if no receive is waiting, because a later receive would overtake it during the pause.
@@ -258,9 +253,11 @@ export class Dispatcher {
     for (let link = groupedQueue.waiters.first; link !== undefined; link = link.next) {
       const waiter = link.value;
       const { request, only } = waiter;
-      const picked = this.#isHeldBack(groupedQueue, waiter)
-        ? 'output'
-        : this.#picker.pick(groupedQueue, this.#limitsOf(groupedQueue, request, only));
+      if (this.#isHeldBack(groupedQueue, waiter)) {
+        if (noteBlocked(waiter, this.#core.clock.now())) stop = 'output';
+        continue;
+      }
+      const picked = this.#picker.pick(groupedQueue, this.#limitsOf(groupedQueue, request, only));
       if (typeof picked !== 'string') {
         this.#waits.remove(groupedQueue, waiter);
         this.#complete(groupedQueue, waiter, picked);
@@ -268,7 +265,7 @@ export class Dispatcher {
       }
       if (picked !== 'finished') stop = picked;
       // A waiter for a single group, or with a selector, may find nothing while the next waiter would.
-      if (!waiter.waitsForMemory && only === undefined && request.selector === undefined) break;
+      if (only === undefined && request.selector === undefined) break;
     }
     return stop;
   }
@@ -284,7 +281,7 @@ export class Dispatcher {
       return false;
     if (queue.isGroup || groupedQueue.hasGroupKey) return false;
     if (groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
-    if (this.#serving || groupedQueue.paused > 0 || isFarBehind(this.#core)) return false;
+    if (this.#serving || groupedQueue.isRewinding || isFarBehind(this.#core)) return false;
     return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
   }
 
@@ -316,7 +313,7 @@ export class Dispatcher {
             this.#leases.grant(groupedQueue, slots, { bodies: read, request, holder }),
           );
         }
-        if (groupedQueue.pause !== undefined) this.#core.queues.touch(groupedQueue);
+        if (this.#limits.pauseOf(groupedQueue) !== undefined) this.#core.queues.touch(groupedQueue);
         this.serveDirty();
       },
       (caught: unknown) => {
@@ -360,6 +357,7 @@ export class Dispatcher {
     waiter.waitsForMemory = allowed !== undefined;
     void allowed?.then(() => {
       waiter.waitsForMemory = false;
+      waiter.blockedSince = undefined;
       if (waiter.link === undefined) return;
       this.#core.queues.touch(groupedQueue);
       this.serveDirty();

@@ -32,7 +32,7 @@ export class GroupHold implements PendingOperation {
     const { queues } = this.#core;
     for (const group of this.#groups) {
       group.unsyncedAcks--;
-      if (--group.groupedQueue.unsyncedAcks === 0 && group.groupedQueue.pause !== undefined)
+      if (--group.groupedQueue.unsyncedAcks === 0 && queues.limits.pauseOf(group.groupedQueue) !== undefined)
         queues.touch(group.groupedQueue);
       if (group.deleted || queues.dropIfEmpty(group) || !group.eligible) continue;
       group.groupedQueue.enroll(group);

@@ -1,48 +1,39 @@
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.ts';
-import { hasWaitingReceiver } from '../limits/demand.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
-import { noteFinished, notePause, type Finished, type Stop } from '../state/pauses.ts';
+import type { Stop } from '../state/pauses.ts';
 
 /**
  * How often paused queues are dispatched again. A pause that ends resumes its queue by itself, so the poll only finds the
- * pauses that are overdue or that nobody waits for any more.
+ * pauses that are overdue, and the receivers that have stalled.
  */
-const POLL_MS = 1000;
+const POLL_MS = 500;
 
-/** Records why each queue's dispatch has stopped, and makes sure that a paused one runs again. */
+/** Makes sure that a queue whose dispatch has paused is dispatched again. */
 export class PausedQueues {
   readonly #core: CoreContext;
+  readonly #limits: QueueLimits;
   readonly #serveDirty: () => void;
-  readonly #queues = new Set<GroupedQueue>();
   #pollsAt = Infinity;
   /** The whole partition has paused, and its queues wait for `resume`. */
   isSuspended = false;
 
-  constructor(core: CoreContext, serveDirty: () => void) {
+  constructor(core: CoreContext, limits: QueueLimits, serveDirty: () => void) {
     this.#core = core;
+    this.#limits = limits;
     this.#serveDirty = serveDirty;
   }
 
-  /**
-   * Records why the queue's dispatch has stopped. Returns the queue if its TTL and length limits apply now. The caller must
-   * poke the scheduler.
-   */
-  report(queue: GroupedQueue, stop: Stop): Finished | undefined {
-    if (stop === 'finished') {
-      if (queue.pause !== undefined) this.#queues.delete(queue);
-      return noteFinished(queue);
-    }
-    const now = this.#core.clock.now();
-    this.#queues.add(queue);
-    this.#pollAfter(now, stop === 'leadership' ? NOT_HELD_RETRY_MS : POLL_MS);
-    const isAwaited = queue.pause?.since !== undefined || hasWaitingReceiver(queue);
-    return notePause(queue, stop, { now, isAwaited });
+  /** Reports why the queue's dispatch has stopped. Returns whether its limits apply now. The caller must poke the scheduler. */
+  report(queue: GroupedQueue, stop: Stop): boolean {
+    if (stop !== 'finished') this.#pollAfter(stop === 'leadership' ? NOT_HELD_RETRY_MS : POLL_MS);
+    return this.#limits.endDispatch(queue, stop);
   }
 
   /** No queue of the partition can be served now. */
   suspend(reason: 'journal' | 'leadership'): void {
-    for (const queue of this.#core.queues.dirty.splice(0)) {
-      queue.dirty = false;
+    for (const queue of this.#core.queues.takeDirty()) {
+      queue.markClean();
       this.isSuspended = true;
       this.report(queue, reason);
     }
@@ -52,15 +43,13 @@ export class PausedQueues {
   /** Marks the paused queues as dirty. */
   resume(): void {
     this.isSuspended = false;
-    for (const queue of this.#queues) {
-      if (queue.base.deleted) this.#queues.delete(queue);
-      else this.#core.queues.touch(queue);
-    }
+    for (const queue of this.#limits.pausedQueues()) this.#core.queues.touch(queue);
   }
 
-  #pollAfter(now: number, ms: number): void {
-    if (this.#pollsAt <= now + ms) return;
-    const pollsAt = (this.#pollsAt = now + ms);
+  #pollAfter(ms: number): void {
+    const pollsAt = this.#core.clock.now() + ms;
+    if (this.#pollsAt <= pollsAt) return;
+    this.#pollsAt = pollsAt;
     this.#core.timeouts.set(pollsAt, () => {
       if (this.#pollsAt !== pollsAt) return;
       this.#pollsAt = Infinity;

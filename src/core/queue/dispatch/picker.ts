@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.ts';
 import type { ReceiveRequest } from '../../queue-types.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
 import type { GroupedQueue, OrderedBatch, Queue } from '../state/grouped-queue.ts';
-import { offer } from '../state/offers.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import type { Stop } from '../state/pauses.ts';
 import type { Selection } from '../state/consumer-rotation.ts';
 import { orderedBatch } from './ordered-batches.ts';
@@ -67,10 +67,12 @@ function keepTurn(member: Queue): void {
 export class Picker {
   readonly #core: CoreContext;
   readonly #deadLetters: DeadLetters;
+  readonly #queueLimits: QueueLimits;
 
-  constructor(core: CoreContext, deadLetters: DeadLetters) {
+  constructor(core: CoreContext, parts: { deadLetters: DeadLetters; limits: QueueLimits }) {
     this.#core = core;
-    this.#deadLetters = deadLetters;
+    this.#deadLetters = parts.deadLetters;
+    this.#queueLimits = parts.limits;
   }
 
   /** The size of the next message, or the average where groups take turns. */
@@ -84,7 +86,7 @@ export class Picker {
 
   /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
   pick(groupedQueue: GroupedQueue, limits: PickLimits): Picked {
-    if (groupedQueue.paused > 0) return 'rewind';
+    if (groupedQueue.isRewinding) return 'rewind';
     if (groupedQueue.sorter?.sort(limits.selection !== undefined) === false) return 'sorting';
     if (limits.max <= 0) return 'finished';
     if (limits.selection !== undefined) return this.#pickSelected(groupedQueue, limits, limits.selection);
@@ -113,7 +115,7 @@ export class Picker {
         slots.push(slot);
         bytes += length;
       }
-      if (slots.length > before) this.#deadLetters.expireFront(member);
+      if (slots.length > before) this.#queueLimits.expireFront(member);
       member.batch = isBatch ? this.#batchOf(slots, before) : undefined;
       if (slots.length === before && bytes === Infinity) keepTurn(member);
       else groupedQueue.enroll(member);
@@ -157,7 +159,7 @@ export class Picker {
    * read or is in its back-off.
    */
   pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): Picked {
-    if (group.groupedQueue.paused > 0) return 'rewind';
+    if (group.groupedQueue.isRewinding) return 'rewind';
     if (group.held > 0 || group.ready === 0) return 'finished';
     if (group.picked > 0) return 'loading';
     const slots: number[] = [];
@@ -188,23 +190,14 @@ export class Picker {
   #front(queue: Queue, selection?: Selection, isMove = false): number {
     const { table } = this.#core.queues;
     const { retentionMs } = queue.groupedQueue.settings;
-    const { expiry } = queue.groupedQueue;
     for (;;) {
       const slot = selection === undefined ? queue.next(table) : selection.front(queue);
       if (slot < 0) return NONE;
       if (table.sequence(slot) > (queue.leased?.[0] ?? Infinity) && queue.lock === undefined) return NONE;
       if (table.extras.size > 0 || retentionMs > 0) {
-        const now = this.#core.clock.now();
-        if (table.extras.size > 0 && this.#deadLetters.pastLife(slot, now)) {
-          if (expiry !== undefined && selection === undefined && !this.#deadLetters.mayExpireAtFront())
-            return TOO_MANY_EXPIRED;
-          void this.#deadLetters.moveToDeadLetter(queue, slot, 'expired');
-          continue;
-        }
-        if (this.#deadLetters.pastRetention(queue.groupedQueue, slot, now)) {
-          this.#deadLetters.retire(queue, slot);
-          continue;
-        }
+        const age = this.#queueLimits.expireBeforePick(queue, slot, selection === undefined);
+        if (age === 'too-many') return TOO_MANY_EXPIRED;
+        if (age === 'removed') continue;
       }
       if (!isMove && this.#deadLetters.isDueAtDispatch(queue, slot)) {
         void this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives');
@@ -214,7 +207,7 @@ export class Picker {
     }
   }
 
-  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. They have not expired on the way. */
+  /** Returns picked messages to their old positions, in reverse order, without counting a delivery. They are offered again before they can expire. */
   putBack(slots: readonly number[]): void {
     const store = this.#core.queues;
     for (let i = slots.length - 1; i >= 0; i--) {
@@ -223,7 +216,7 @@ export class Picker {
       if (queue === undefined) store.discardPicked(slot);
       else {
         queue.groupedQueue.keepingTurns(() => store.putBack(queue, slot));
-        offer(store, queue.groupedQueue, slot);
+        this.#queueLimits.noteNew(queue.groupedQueue, slot);
       }
     }
   }

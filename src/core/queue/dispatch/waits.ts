@@ -44,6 +44,7 @@ export class Waits {
       link: undefined,
       cancelled: false,
       waitsForMemory: false,
+      blockedSince: undefined,
       abort: () => {
         waiter.cancelled = true;
         if (waiter.link !== undefined) this.end(groupedQueue, waiter);
@@ -55,7 +56,7 @@ export class Waits {
 
   add(groupedQueue: GroupedQueue, waiter: Waiter): void {
     waiter.link = groupedQueue.waiters.push(waiter);
-    groupedQueue.attended = true;
+    groupedQueue.attend();
     this.#count++;
     const { clock, scheduler, timeouts } = this.#timing;
     waiter.timeout = timeouts.set(clock.now() + waiter.request.waitMs, () => {

@@ -37,7 +37,7 @@ export function landArrival(core: CoreContext, queue: Queue, slot: number, origi
     core.queues.abandon(queue, slot);
     return false;
   }
-  core.queues.land(queue, slot);
+  core.queues.enqueue(queue, slot);
   if (ORIGINS[origin].isSent) queue.groupedQueue.sent++;
   else queue.groupedQueue.movedIn++;
   return true;

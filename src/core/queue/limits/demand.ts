@@ -12,6 +12,7 @@ import { electIfDue, isServed } from '../dispatch/single-active.ts';
 import { ExpectedArrivals } from './expected-arrivals.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { groupKeyIn } from '../state/keyed-groups.ts';
+import { isStalled, type MayStall } from '../state/pauses.ts';
 
 /** The oldest waiting receives that are counted, which bounds the cost of a send. */
 const WAITERS_COUNTED_MAX = 1000;
@@ -29,10 +30,6 @@ export type Arrival = OutgoingMessage | MessageView;
 
 /** Who asks for room. A refused publisher is told and can retry, whereas a refused dead letter is lost. */
 export type Sender = 'publisher' | 'dead-letter';
-
-export function hasWaitingReceiver(queue: GroupedQueue): boolean {
-  return queue.waiters.size + (queue.locks?.woken.size ?? 0) > 0 || hasWaitingConsumer(queue);
-}
 
 export function hasWaitingConsumer(queue: GroupedQueue): boolean {
   return queue.consumers.some((consumer) => wantedBy(consumer) > 0 && isServed(queue, consumer));
@@ -60,7 +57,7 @@ export class Demand {
     this.#core = core;
     this.#queue = queue;
     this.#sender = sender;
-    if (queue.pause?.isOverdue !== true) this.#countReceivers();
+    if (core.queues.limits.pauseOf(queue)?.isOverdue !== true) this.#countReceivers();
     this.ready = this.#takeReady();
     if (this.#isOneForEachKey || this.#selectors !== undefined) {
       this.#expected = expectedArrivals.getOrInsertComputed(queue, () => new ExpectedArrivals());
@@ -94,21 +91,24 @@ export class Demand {
     if (queue.isHandingOver) electIfDue(queue, this.#core.queues.table);
     for (const consumer of queue.consumers) {
       if (consumer.only !== undefined || !isServed(queue, consumer)) continue;
-      if (this.#counts(pauseOf(consumer) === 'output')) this.#add(consumer.request, wantedBy(consumer));
+      if (this.#counts(consumer, pauseOf(consumer) === 'output'))
+        this.#add(consumer.request, wantedBy(consumer));
     }
     let link = queue.waiters.first;
     for (let count = 0; link !== undefined && count < WAITERS_COUNTED_MAX; count++, link = link.next) {
       const { only, request, waitsForMemory } = link.value;
       const room = (request.inFlightMax ?? Infinity) - queue.inFlight.size - queue.reading;
-      if (only === undefined && this.#counts(waitsForMemory)) this.#add(request, Math.min(request.max, room));
+      if (only === undefined && this.#counts(link.value, waitsForMemory))
+        this.#add(request, Math.min(request.max, room));
     }
   }
 
   /**
    * Whether a receiver's demand counts. A client with unwritten output may have stopped reading, so it does not count for
-   * publishers, whose messages would stay in the queue. It still counts for a dead letter.
+   * publishers, whose messages would stay in the queue. It counts for a dead letter until it has stalled.
    */
-  #counts(waitsForOutput: boolean): boolean {
+  #counts(receiver: MayStall, waitsForOutput: boolean): boolean {
+    if (receiver.blockedSince !== undefined && isStalled(receiver, this.#core.clock.now())) return false;
     return !waitsForOutput || this.#sender === 'dead-letter';
   }
 
@@ -130,14 +130,15 @@ export class Demand {
    * with a selector count only until dispatch has finished, because by then they have passed over all ready messages.
    */
   #takeReady(): number {
-    const { base, limited, ready, ringSize, picked, pause, dirty } = this.#queue;
+    const { base, limited, ready, ringSize, picked, isDirty } = this.#queue;
+    const pause = this.#core.queues.limits.pauseOf(this.#queue);
     // Count all ready messages as leaving. Any number of them may have expired, and those use up no demand.
     if (pause?.reason === 'expiring' && this.#any > 0) return limited.ready;
     // For a dead letter, count the groups of picked messages as free. A picked dead letter is about to leave, which unblocks
     // its group.
     const freed = this.#sender === 'dead-letter' ? picked : 0;
     const free = this.#isOneForEachKey ? Math.min(ready, ringSize + base.ready + freed) : ready;
-    const taken = this.#use(pause !== undefined || dirty ? free : Math.min(free, this.#any));
+    const taken = this.#use(pause !== undefined || isDirty ? free : Math.min(free, this.#any));
     // Subtract the messages of named groups. They use up demand too, but count against their own limits.
     return Math.max(taken - (ready - limited.ready), 0);
   }

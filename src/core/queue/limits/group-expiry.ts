@@ -1,6 +1,5 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { Queue } from '../state/grouped-queue.ts';
-import { readyExpiryTime } from '../state/pauses.ts';
 
 /**
  * Call it when `expired` is about to leave. If the queue's router asks for it, this ends the TTL of the group's other ready messages.
@@ -13,7 +12,7 @@ export function expireGroupWith(core: CoreContext, queue: Queue, expired: number
   const expiresGroup = core.routers.get(target.route.slice(0, colon))?.expiresGroup;
   if (expiresGroup === undefined) return;
   const { table, deadlines } = core.queues;
-  const now = readyExpiryTime(core.clock, queue.groupedQueue, core.clock.now());
+  const now = core.clock.now();
   const livesOn = (slot: number): boolean =>
     slot >= 0 && slot !== expired && (table.extras.get(slot)?.expiresAt || Infinity) > now;
   // Check only the two ends of the list for live messages, so that the expiry of a whole group takes linear time. A live

@@ -95,9 +95,9 @@ function waitingLoad(store: QueueStore, queue: GroupedQueue, leaving: Leaving): 
  * With a TTL of zero, returns how many messages leave at once: all that arrive, and the ready messages that are still being
  * offered to receivers. Undefined with another TTL, or if new messages must first reach the front to expire.
  */
-function expiringAtOnce(queue: GroupedQueue, demand: Demand): Leaving | undefined {
+function expiringAtOnce(store: QueueStore, queue: GroupedQueue, demand: Demand): Leaving | undefined {
   if (queue.settings.messageTtlMs !== NOTHING) return undefined;
-  const ready = Math.max(demand.ready, queue.landed?.size ?? 0);
+  const ready = Math.max(demand.ready, store.limits.unofferedCount(queue));
   return queue.expiry === undefined || ready >= queue.ready ? { ready, arriving: Infinity } : undefined;
 }
 
@@ -146,7 +146,7 @@ export class Rooms {
   #measure(queue: GroupedQueue, isTransfer: boolean): Measured {
     const store = this.#core.queues;
     const demand = isTransfer ? undefined : new Demand(this.#core, queue, 'publisher');
-    const expiring = demand && expiringAtOnce(queue, demand);
+    const expiring = demand && expiringAtOnce(store, queue, demand);
     const load =
       demand === undefined ? losslessLoad(store, queue) : waitingLoad(store, queue, expiring ?? demand);
     const measured = { room: new Room(queue.settings, load), demand, expiresAtOnce: expiring !== undefined };
@@ -170,7 +170,7 @@ export function refusesDeadLetter(core: DemandContext, target: Queue, message: A
   const demand = new Demand(core, queue, 'dead-letter');
   if (demand.take(message)) return false;
   // With expiry at the front, each arriving message leaves before the next one counts.
-  const expiring = queue.expiry === undefined ? undefined : expiringAtOnce(queue, demand);
+  const expiring = queue.expiry === undefined ? undefined : expiringAtOnce(core.queues, queue, demand);
   if (!new Room(queue.settings, stayingLoad(queue, expiring ?? demand)).fits(message.body.length))
     return true;
   demand.leave();

@@ -48,7 +48,7 @@ export class LockService {
     if (request.signal?.aborted === true) return undefined;
     if (this.#isFull) throw this.#tooMany();
     const locks = (groupedQueue.locks ??= new QueueLocks());
-    groupedQueue.attended = true;
+    groupedQueue.attend();
     groupedQueue.lastReceiveAt = this.#core.clock.now();
     (groupedQueue.receivers ??= new Receivers()).polled(request, groupedQueue.lastReceiveAt);
     for (const lock of locks.unused)
@@ -77,7 +77,7 @@ export class LockService {
       this.#unlock(group.lock);
     }
     groupedQueue.locks ??= new QueueLocks();
-    groupedQueue.attended = true;
+    groupedQueue.attend();
     this.#hold(new HeldLock(id, group, { consumer, connection }), endsAt);
   }
 

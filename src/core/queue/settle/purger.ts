@@ -95,7 +95,7 @@ export class Purger {
     const slice = new Slice();
     const end = this.#firstArriving(groupedQueue);
     let count = 0;
-    while (groupedQueue.ready > PURGE_STEP_MESSAGES && groupedQueue.rewinding === undefined) {
+    while (groupedQueue.ready > PURGE_STEP_MESSAGES && !groupedQueue.isRewinding) {
       const now = core.clock.now();
       // End the due delays first, because replay ends the delays that were over at the purge record's time.
       this.#parts.sweeper.sweep(now, Infinity);

@@ -2,13 +2,13 @@ import { PARKED } from '../../commit-types.ts';
 import type { CoreContext } from '../../core-context.ts';
 import type { BrokerError } from '../../errors.ts';
 import type { Requeue } from '../../records/records.ts';
-import { dropsHead } from '../state/bounds.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
 import type { Admission } from '../enqueue/admission.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import type { MessageTable } from '../state/message-table.ts';
-import { stillFinished, type Finished } from '../state/pauses.ts';
+import { isPastRetention, isPastTtl } from '../state/ages.ts';
 import { REQUEUED_LEVEL } from '../state/priority-levels.ts';
 import type { LapsedLeases } from './lapsed-leases.ts';
 import { recallBatches } from '../dispatch/ordered-batches.ts';
@@ -29,21 +29,35 @@ interface Return extends Pick<Nack, 'to' | 'delayMs'> {
   readonly endOf: (slot: number) => LeaseEnd;
 }
 
+/** The members whose first messages may have to leave after a requeue, because they have expired or reached their delivery limit. */
+interface FrontsToCheck {
+  expired?: Set<Queue>;
+  overLimit?: Set<Queue>;
+}
+
 /** Requeues messages that were released or whose lease expired. */
 export class Returns {
   readonly #core: CoreContext;
   readonly #effects: Effects;
   readonly #deadLetters: DeadLetters;
+  readonly #limits: QueueLimits;
   readonly #lapsed: LapsedLeases;
   readonly #admission: Admission;
 
   constructor(
     core: CoreContext,
-    parts: { effects: Effects; deadLetters: DeadLetters; lapsed: LapsedLeases; admission: Admission },
+    parts: {
+      effects: Effects;
+      deadLetters: DeadLetters;
+      limits: QueueLimits;
+      lapsed: LapsedLeases;
+      admission: Admission;
+    },
   ) {
     this.#core = core;
     this.#effects = parts.effects;
     this.#deadLetters = parts.deadLetters;
+    this.#limits = parts.limits;
     this.#lapsed = parts.lapsed;
     this.#admission = parts.admission;
   }
@@ -67,21 +81,33 @@ export class Returns {
   }
 
   #requeue(groupedQueue: GroupedQueue, leases: readonly number[], how: Return, later: Promise<void>[]): void {
+    const fronts: FrontsToCheck = {};
+    this.#limits.requeueAndTrim(groupedQueue, () =>
+      this.#returnAll(groupedQueue, leases, { how, later, fronts }),
+    );
+    for (const queue of fronts.expired ?? []) this.#limits.expireFront(queue, later);
+    for (const queue of fronts.overLimit ?? [])
+      if (queue.eligible && !groupedQueue.isRewinding) this.#deadLetterFront(queue, later);
+  }
+
+  /** Returns the slots that are back in the queue. */
+  #returnAll(
+    groupedQueue: GroupedQueue,
+    leases: readonly number[],
+    { how, later, fronts }: { how: Return; later: Promise<void>[]; fronts: FrontsToCheck },
+  ): readonly number[] {
     const store = this.#core.queues;
     const now = this.#core.clock.now();
-    const finished = stillFinished(groupedQueue);
     const slots = groupedQueue.members.size > 1 ? this.#recallFollowing(groupedQueue, leases, now) : leases;
     const counted: number[] = [];
     const uncounted: number[] = [];
-    let ordered: Set<Queue> | undefined;
-    let withExpired: Set<Queue> | undefined;
     const { settings } = groupedQueue;
     // Sorted by sequence, so that dead letters reach their target in queue order.
     for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
-      if (groupedQueue.expiry !== undefined && this.#deadLetters.pastLife(slot, now))
-        (withExpired ??= new Set()).add(queue);
-      else if (this.#deadLetters.endLife(queue, slot, { now, later })) continue;
+      if (groupedQueue.expiry !== undefined && isPastTtl(this.#core, slot, now))
+        (fronts.expired ??= new Set()).add(queue);
+      else if (this.#limits.expireIfDue(queue, slot, now, later)) continue;
       const end = how.endOf(slot);
       const isLast = this.#deadLetters.overLimit(queue, slot);
       if (isLast && counts(end, false) && this.#isLeftToNextStart(slot)) continue;
@@ -91,7 +117,7 @@ export class Returns {
       const isParked = store.isParked(slot);
       if (this.#deadLetters.waitsForDispatch(queue) && !isParked) back.push(slot);
       else if (queue.deadLettersInOrder && !isParked) {
-        (ordered ??= new Set()).add(queue);
+        (fronts.overLimit ??= new Set()).add(queue);
         back.push(slot);
       } else if (isCounted && isLast)
         note(later, this.#deadLetters.moveToDeadLetter(queue, slot, 'max-receives'));
@@ -101,11 +127,7 @@ export class Returns {
     }
     if (uncounted.length > 0) this.#returnTo(groupedQueue, uncounted, { how, now, uncounted: true });
     if (counted.length > 0) this.#returnTo(groupedQueue, counted, { how, now, uncounted: false });
-    if (finished !== undefined && dropsHead(settings) && settings.ordering === undefined)
-      this.#trim(finished, [...uncounted, ...counted]);
-    for (const queue of withExpired ?? []) this.#deadLetters.expireFront(queue, later);
-    for (const queue of ordered ?? [])
-      if (queue.eligible && groupedQueue.paused === 0) this.#deadLetterFront(queue, later);
+    return uncounted.length === 0 ? counted : [...uncounted, ...counted];
   }
 
   /**
@@ -145,12 +167,6 @@ export class Returns {
       note(later, this.#deadLetters.moveToDeadLetter(queue, queue.front, 'max-receives'));
   }
 
-  /** As in RabbitMQ, an overfull queue is trimmed before the requeued messages are dispatched. */
-  #trim(finished: Finished, returned: readonly number[]): void {
-    const queues = new Set(returned.map((slot) => this.#core.queues.queueOf(slot)));
-    for (const queue of queues) this.#deadLetters.trim(finished, queue);
-  }
-
   #returnTo(
     groupedQueue: GroupedQueue,
     back: readonly number[],
@@ -163,7 +179,7 @@ export class Returns {
     const delayedTo = (how.delayMs ?? 0) > 0 ? now + (how.delayMs ?? 0) : 0;
     const place = { newSequence: 0, delayedTo, uncounted };
     const isInReturnOrder = groupedQueue.settings.ordering !== undefined && !groupedQueue.base.isOrdered;
-    if (how.to === 'origin' && isInReturnOrder && groupedQueue.paused === 0) {
+    if (how.to === 'origin' && isInReturnOrder && !groupedQueue.isRewinding) {
       // New sequences put them in the order of their return. The second record then moves them ahead of the other messages.
       const newSequence = groupedQueue.nextSequence;
       groupedQueue.nextSequence += back.length;
@@ -173,8 +189,8 @@ export class Returns {
       groupedQueue.priorityTurns = priorityTurns;
       return;
     }
-    // During a rewind (`paused`), messages keep their sequence, because it identifies them.
-    if (how.to === 'origin' || delayedTo > 0 || groupedQueue.paused > 0) {
+    // During a rewind, messages keep their sequence, because it identifies them.
+    if (how.to === 'origin' || delayedTo > 0 || groupedQueue.isRewinding) {
       this.place(groupedQueue, back, place);
       return;
     }
@@ -219,7 +235,7 @@ export class Returns {
     const now = this.#core.clock.now();
     const living: number[] = [];
     for (const slot of this.#bySequence(slots)) {
-      if (this.#deadLetters.pastLife(slot, now) || this.#deadLetters.pastRetention(groupedQueue, slot, now))
+      if (isPastTtl(this.#core, slot, now) || isPastRetention(this.#core, groupedQueue, slot, now))
         this.#core.queues.extend(slot, now);
       else living.push(slot);
     }

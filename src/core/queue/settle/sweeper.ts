@@ -1,18 +1,11 @@
-import { expiryCheckAt } from '../../../base/expiry.ts';
 import type { CoreContext } from '../../core-context.ts';
-import type { DeadLetters } from '../dead-letter/dead-letters.ts';
+import type { QueueLimits } from '../limits/queue-limits.ts';
 import { takeDue } from './due-slots.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
-import { waitsForFront } from '../state/front-expiry.ts';
 import { State } from '../state/message-table.ts';
-import { offer, postponeExpiry } from '../state/offers.ts';
-import { holdsExpiry } from '../state/pauses.ts';
 import type { Returns } from './returns.ts';
 import { expireLeases } from './lease-expiry.ts';
 import type { OverdueLeases } from './overdue-leases.ts';
-
-/** Shortest time between two retention checks of a queue. */
-const RETIRE_EVERY_MS = 1000;
 
 /** How long to postpone a deadline whose message is not durable yet. */
 const NOT_DURABLE_RETRY_MS = 10;
@@ -29,16 +22,13 @@ type ExpiredLeases = Map<GroupedQueue, Map<number, number>>;
 /** Handles the deadlines of delays, leases, TTLs and retention. */
 export class Sweeper {
   readonly #core: CoreContext;
-  readonly #deadLetters: DeadLetters;
+  readonly #limits: QueueLimits;
   readonly #returns: Returns;
   readonly #overdue: OverdueLeases;
 
-  constructor(
-    core: CoreContext,
-    parts: { deadLetters: DeadLetters; returns: Returns; overdue: OverdueLeases },
-  ) {
+  constructor(core: CoreContext, parts: { limits: QueueLimits; returns: Returns; overdue: OverdueLeases }) {
     this.#core = core;
-    this.#deadLetters = parts.deadLetters;
+    this.#limits = parts.limits;
     this.#returns = parts.returns;
     this.#overdue = parts.overdue;
   }
@@ -48,34 +38,8 @@ export class Sweeper {
     return this.#core.clock.real === undefined ? MESSAGES_PER_RUN : Infinity;
   }
 
-  /** Drops the messages that are past the retention period, and schedules the next check. */
-  retire(groupedQueue: GroupedQueue, now: number): void {
-    const store = this.#core.queues;
-    const { retentionMs } = groupedQueue.settings;
-    if (groupedQueue.rewoundBelow > 0) {
-      store.retention.set(groupedQueue.base.id, now + RETIRE_EVERY_MS);
-      return;
-    }
-    let oldest = Infinity;
-    let left = this.#messagesPerRun;
-    for (const member of [...groupedQueue.members]) {
-      for (const list of member.lists) {
-        for (let slot = list.head; slot >= 0; slot = list.head) {
-          if (!this.#deadLetters.pastRetention(groupedQueue, slot, now)) {
-            oldest = Math.min(oldest, store.table.enqueuedAt(slot));
-            break;
-          }
-          if (left-- === 0) {
-            store.retention.set(groupedQueue.base.id, now + 1);
-            return;
-          }
-          this.#deadLetters.retire(member, slot);
-        }
-      }
-    }
-    // Rate-limited, since there may be many groups. Dispatch checks each message's age anyway.
-    if (oldest !== Infinity)
-      store.retention.set(groupedQueue.base.id, Math.max(oldest + retentionMs, now + RETIRE_EVERY_MS));
+  checkRetention(groupedQueue: GroupedQueue, now: number): void {
+    this.#limits.checkRetention(groupedQueue, now, this.#messagesPerRun);
   }
 
   /** Ends the delays, leases and TTLs that are due. */
@@ -108,30 +72,14 @@ export class Sweeper {
       if (store.wasOut(slot)) store.endDelay(queue, slot);
       else if (store.table.extrasOf(slot).delayedTo === 0) {
         // It was only hidden because it could not be read or dead-lettered. See `QueueStore.hideUntilRetry`.
-        offer(store, queue.groupedQueue, slot);
+        this.#limits.noteNew(queue.groupedQueue, slot);
         store.endDelay(queue, slot);
       } else this.#join(queue, slot);
-    } else if (state === State.ready) this.#expire(queue, slot, now);
+    } else if (state === State.ready) this.#limits.onDeadline(queue, slot, now);
     else if (state === State.inFlight) {
       const leases = expired.get(queue.groupedQueue) ?? new Map<number, number>();
       expired.set(queue.groupedQueue, leases.set(slot, deadline));
     }
-  }
-
-  #expire(queue: Queue, slot: number, now: number): void {
-    const store = this.#core.queues;
-    const { groupedQueue } = queue;
-    // Leave a message that has just arrived to the dispatcher, which first offers it to waiting receivers, and only then
-    // expires it.
-    if (groupedQueue.landed?.has(slot) === true) return;
-    if (waitsForFront(store.table, queue, slot) && this.#deadLetters.pastLife(slot, now)) return;
-    // Dispatch again, because an earlier dispatch may have stopped at this message. See `EXPIRED_AT_ONCE_MAX`.
-    if (groupedQueue.expiry !== undefined) store.touch(groupedQueue);
-    if (this.#deadLetters.endLife(queue, slot, { now })) return;
-    if (holdsExpiry(groupedQueue)) postponeExpiry(store, groupedQueue, slot);
-    // The message has not expired after all, so set its deadline again. The settings have changed since the deadline was
-    // set, or expiry is suspended.
-    else store.armLife(groupedQueue, slot, expiryCheckAt(this.#core.clock, 0));
   }
 
   /** Ends a message's initial delay. See `QueueSettings.dueTo`. */
@@ -145,10 +93,10 @@ export class Sweeper {
       store.endDelay(queue, slot);
       return;
     }
-    offer(store, groupedQueue, slot);
+    this.#limits.noteNew(groupedQueue, slot);
     const to = groupedQueue.settings.dueTo ?? (queue.isOrdered && queue.isGroup ? 'origin' : 'tail');
-    // During a rewind (`paused`), messages keep their sequence.
-    if (to === 'origin' || groupedQueue.paused > 0) store.endDelay(queue, slot);
+    // During a rewind, messages keep their sequence.
+    if (to === 'origin' || groupedQueue.isRewinding) store.endDelay(queue, slot);
     else
       this.#returns.place(groupedQueue, [slot], {
         newSequence: groupedQueue.nextSequence++,

@@ -2,7 +2,7 @@ import { LinkedList, type Link } from '../../../base/linked-list.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { ConsumeRequest } from '../../queue-types.ts';
 import type { Queue } from './grouped-queue.ts';
-import type { Pause } from './pauses.ts';
+import type { MayStall, Pause } from './pauses.ts';
 
 /** Finds the ready messages of one queue that a selector wants. */
 export interface Selection {
@@ -13,7 +13,7 @@ export interface Selection {
 }
 
 /** A consumer and its remaining credit. */
-export interface ConsumerState {
+export interface ConsumerState extends MayStall {
   readonly only: ChannelName | undefined;
   readonly request: ConsumeRequest;
   /** The number that marks this consumer's leases in the message table. See `Receivers`. */
@@ -59,6 +59,12 @@ export function pauseOf(consumer: ConsumerState): Pause | undefined {
   if (consumer.waitsForMemory || consumer.creditBytes <= 0) return 'output';
   if (consumer.recipient.loading) return 'loading';
   return consumer.credit <= 0 ? 'credit' : undefined;
+}
+
+/** Call when a consumer has got credit or memory. If it lacks neither now, it is no longer blocked. */
+export function noteRoom(consumer: ConsumerState): void {
+  if (consumer.credit > 0 && consumer.creditBytes > 0 && !consumer.waitsForMemory)
+    consumer.blockedSince = undefined;
 }
 
 /** Whether a consumer can take a message now. */

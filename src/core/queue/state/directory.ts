@@ -135,10 +135,9 @@ export class Directory {
     const { keyed, base } = groupedQueue;
     if (keyed !== undefined && !isDeepStrictEqual(groupedQueue.settings.groupKey, settings.groupKey))
       keyed.isOutdated = true;
-    groupedQueue.settings = settings;
-    groupedQueue.hasGroupKey = settings.groupKey !== undefined;
-    groupedQueue.expiry = groupedQueue.hasGroupKey ? undefined : settings.expiry;
-    groupedQueue.enroll(base);
+    const mayUnblockGroups = groupedQueue.settings.subChannels !== settings.subChannels;
+    groupedQueue.setSettings(settings);
+    for (const member of mayUnblockGroups ? groupedQueue.members : [base]) groupedQueue.enroll(member);
     this.#countSeparators(settings.subChannelMarks, 1);
     this.#claimNames(groupedQueue.base.name);
   }

@@ -8,7 +8,6 @@ import type { Receivers } from './receivers.ts';
 import type { Waiter } from './waiter.ts';
 import type { HeldLock, QueueLocks } from './held-lock.ts';
 import type { MessageTable } from './message-table.ts';
-import type { PausedDispatch } from './pauses.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
 import type { SequenceIndex } from './sequence-index.ts';
 import { SlotList } from './slot-list.ts';
@@ -240,17 +239,13 @@ export class GroupedQueue extends MeteredChannel {
   /** See `mintIdOf`. */
   readonly mintId: number;
   readonly table: MessageTable;
-  settings: QueueSettings;
+  #settings: QueueSettings;
+  /** Cached because each dispatch reads them, and settings objects have many hidden classes in V8, which makes reading them slow. */
+  #hasGroupKey = false;
+  #expiry: QueueSettings['expiry'];
   /** One counter for all members, so that an old token never matches a message of a re-created group. */
   nextSequence = 1;
   readonly members = new Set<Queue>();
-  /**
-   * Whether the settings have a `groupKey`. It is cached because each dispatch reads it, and settings objects have many
-   * hidden classes in V8, which makes reading them slow.
-   */
-  hasGroupKey: boolean;
-  /** The setting `expiry`, where it applies. */
-  expiry: QueueSettings['expiry'];
   /** Undefined until the first dispatch with a `groupKey`, and again after the first without. */
   keyed: Keyed | undefined;
   sorter: Sorter | undefined;
@@ -304,28 +299,19 @@ export class GroupedQueue extends MeteredChannel {
   isHandingOver = false;
   /** The turns since the oldest message last had one. See `OrderingSettings.priorityTurns`. */
   priorityTurns = 0;
-  /** Above zero, dispatch is paused because a rewind is about to replace the messages. */
-  paused = 0;
-  /** Resolves when the running rewind ends. */
+  /** Resolves when the last rewind that was asked for has ended. Dispatch is paused until then. */
   rewinding: Promise<void> | undefined;
   /** During a rewind: the sequences of the messages removed since it began. */
   departed: Set<number> | undefined;
   /** Above zero: messages with lower sequences count as removed, but are still in the lists. */
   rewoundBelow = 0;
-  /** Members that may be over their length limit. They are trimmed when dispatch has finished. */
-  readonly grown = new Set<Queue>();
-  /** Ready messages that waiting receivers get even if they have expired. Their TTL applies when dispatch has finished. */
-  landed: Set<number> | undefined;
-  /** Set while its dispatch has paused. */
-  pause: PausedDispatch | undefined;
   /** The sum of its members' `unsyncedAcks`. */
   unsyncedAcks = 0;
   /** In a queue with priorities or expiry at the front: the slots that have been enqueued since its dispatch last finished. */
   newlyEnqueued: number[] | undefined;
-  /** Whether it is on the list of queues to dispatch from at the end of this tick. */
-  dirty = false;
-  /** False until it has a waiter, consumer, grown member or landed message. Saves checking those cold objects. */
-  attended = false;
+  #isDirty = false;
+  /** False until it has a receiver, or a limit that waits for a dispatch. A queue that only stores messages is never dispatched. */
+  #isAttended = false;
 
   /** Unix ms of the last receive; 0 = none yet. */
   lastReceiveAt = 0;
@@ -361,10 +347,61 @@ export class GroupedQueue extends MeteredChannel {
     super();
     this.table = table;
     this.mintId = mintId;
-    this.settings = settings;
-    this.hasGroupKey = settings.groupKey !== undefined;
-    this.expiry = this.hasGroupKey ? undefined : settings.expiry;
+    this.#settings = settings;
+    this.setSettings(settings);
     this.base = new Queue(id, name, this);
+  }
+
+  get settings(): QueueSettings {
+    return this.#settings;
+  }
+
+  get hasGroupKey(): boolean {
+    return this.#hasGroupKey;
+  }
+
+  /** The setting `expiry`, where it applies. */
+  get expiry(): QueueSettings['expiry'] {
+    return this.#expiry;
+  }
+
+  /** Only for `Directory.setSettings`. */
+  setSettings(settings: QueueSettings): void {
+    this.#settings = settings;
+    this.#hasGroupKey = settings.groupKey !== undefined;
+    this.#expiry = this.#hasGroupKey ? undefined : settings.expiry;
+  }
+
+  get isRewinding(): boolean {
+    return this.rewinding !== undefined;
+  }
+
+  /** Whether a dispatch is due at the end of this tick, or is in the middle of offering new messages. */
+  get isDirty(): boolean {
+    return this.#isDirty;
+  }
+
+  /** From now on, a change of the queue causes a dispatch. */
+  attend(): void {
+    this.#isAttended = true;
+  }
+
+  /** Returns whether the caller must schedule a dispatch. See `QueueStore.touch`. */
+  markDirty(): boolean {
+    if (this.#isDirty || !this.#isAttended) return false;
+    this.#isDirty = true;
+    return true;
+  }
+
+  markClean(): void {
+    this.#isDirty = false;
+  }
+
+  /** Runs a dispatch in several steps. The changes between the steps schedule no further dispatch. */
+  dispatchInSteps(steps: () => void): void {
+    this.#isDirty = true;
+    steps();
+    this.#isDirty = false;
   }
 
   /** The ready messages that count against the queue's length limits. Groups with names of their own have their own limits. */

@@ -17,7 +17,7 @@ import { GroupStates } from './group-states.ts';
 import type { GroupedQueue, Queue } from './grouped-queue.ts';
 import { deathOf, HeldDeadLetters, isHeld } from './held-dead-letters.ts';
 import { MessageTable, State } from './message-table.ts';
-import { offer } from './offers.ts';
+import type { LimitState } from './limit-state.ts';
 import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.ts';
 import { Orphans } from './orphans.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
@@ -57,7 +57,8 @@ export class QueueStore {
   /** By slot, in a cluster: resolves when the write of its new sequence has ended. The next leader must know the sequence of a delivery. */
   readonly renumbering = new NumberMap<Promise<unknown>>();
   /** Queues that may have something new to dispatch. */
-  dirty: GroupedQueue[] = [];
+  #dirty: GroupedQueue[] = [];
+  #limits: LimitState | undefined;
   readonly early = new EarlyDeliveries();
   readonly replayedAcks = new ReplayedAcks();
   readonly tracked = new TrackedMessages();
@@ -81,6 +82,16 @@ export class QueueStore {
     this.byName = this.directory.byName;
     this.live = live;
     this.groupStates = new GroupStates(this);
+  }
+
+  get limits(): LimitState {
+    if (this.#limits === undefined)
+      throw new BrokerError('internal', 'The queue store is used before its service exists');
+    return this.#limits;
+  }
+
+  connectLimits(limits: LimitState): void {
+    this.#limits = limits;
   }
 
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
@@ -278,16 +289,19 @@ export class QueueStore {
     this.#makeReady(queue, slot);
   }
 
-  /** Like `arrive`, for live traffic. See `GroupedQueue.landed`. */
-  land(queue: Queue, slot: number): void {
+  /** Like `arrive`, for live traffic: the message is offered to waiting receivers before the queue's limits apply to it. */
+  enqueue(queue: Queue, slot: number): void {
     this.arrive(queue, slot);
     const { groupedQueue } = queue;
     const { maxPriority, ordering } = groupedQueue.settings;
-    if (this.table.extras.size > 0 && this.table.state(slot) === State.ready) offer(this, groupedQueue, slot);
+    if (this.table.extras.size > 0 && this.table.state(slot) === State.ready)
+      this.limits.noteNew(groupedQueue, slot);
     const mayUncoverExpired =
-      groupedQueue.expiry !== undefined && groupedQueue.grown.size > 0 && this.table.extras.size > 0;
+      groupedQueue.expiry !== undefined &&
+      this.table.extras.size > 0 &&
+      this.limits.mayBeOverLength(groupedQueue);
     const hasPriorities = (maxPriority > 0 || ordering !== undefined) && !groupedQueue.hasGroupKey;
-    if ((hasPriorities || mayUncoverExpired) && groupedQueue.dirty)
+    if ((hasPriorities || mayUncoverExpired) && groupedQueue.isDirty)
       (groupedQueue.newlyEnqueued ??= []).push(slot);
   }
 
@@ -301,9 +315,7 @@ export class QueueStore {
   }
 
   #noteGrown(queue: Queue): void {
-    if (!dropsHead(queue.groupedQueue.settings)) return;
-    queue.groupedQueue.grown.add(queue.key === undefined ? queue : queue.groupedQueue.base);
-    queue.groupedQueue.attended = true;
+    if (dropsHead(queue.groupedQueue.settings)) this.limits.noteGrowth(queue);
   }
 
   #delay(queue: Queue, slot: number, until: number): void {
@@ -408,10 +420,20 @@ export class QueueStore {
       this.retention.set(groupedQueue.base.id, 0);
   }
 
+  /** Schedules a dispatch of the queue for the end of this tick. */
   touch(groupedQueue: GroupedQueue): void {
-    if (groupedQueue.dirty || !groupedQueue.attended) return;
-    groupedQueue.dirty = true;
-    this.dirty.push(groupedQueue);
+    if (groupedQueue.markDirty()) this.#dirty.push(groupedQueue);
+  }
+
+  get hasDirty(): boolean {
+    return this.#dirty.length > 0;
+  }
+
+  /** The queues that wait for a dispatch. The caller must mark each as clean. */
+  takeDirty(): readonly GroupedQueue[] {
+    const dirty = this.#dirty;
+    this.#dirty = [];
+    return dirty;
   }
 
   /** Takes a slot out of its current state. It is `picked` until one of the methods below places it. */
@@ -443,8 +465,12 @@ export class QueueStore {
       const at = queue.leased?.indexOf(table.sequence(slot)) ?? -1;
       if (at >= 0) queue.leased?.splice(at, 1);
       // Receives may be waiting for the number of leases to fall below their `inFlightMax`, or a consumer to take over.
-      const { isHandingOver, ready, waiters, pause } = groupedQueue;
-      if (isHandingOver || pause?.reason === 'acknowledging' || (ready > 0 && waiters.size > 0))
+      const { isHandingOver, ready, waiters } = groupedQueue;
+      if (
+        isHandingOver ||
+        (ready > 0 && waiters.size > 0) ||
+        this.limits.pauseOf(groupedQueue)?.reason === 'acknowledging'
+      )
         this.touch(groupedQueue);
     } else {
       return;
@@ -481,7 +507,7 @@ export class QueueStore {
       c.firstReceived[i] = Math.min(Math.max(1, at - (c.enqueuedAt[i] as number)), 0xffffffff);
     }
     queue.countPicked(-1);
-    queue.groupedQueue.landed?.delete(slot);
+    if (table.extras.size > 0) this.limits.noteLeased(queue.groupedQueue, slot);
     this.addInFlight(queue, slot);
     if (leaseEndsAt > 0) this.deadlines.set(slot, leaseEndsAt);
   }

@@ -2,9 +2,10 @@ import type { Link } from '../../../base/linked-list.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { BrokerError } from '../../errors.ts';
 import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
+import type { MayStall } from './pauses.ts';
 
 /** A receive that waits for messages (a long poll). */
-export interface Waiter {
+export interface Waiter extends MayStall {
   readonly only: ChannelName | undefined;
   readonly request: ReceiveRequest;
   /** The number that marks this receive's leases in the message table. See `Receivers`. */

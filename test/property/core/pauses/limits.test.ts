@@ -1,12 +1,18 @@
 /* The other side of pauses.test.ts: a queue's limits hold for the messages that no receiver takes. */
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { ConnectionPool } from '../../../../src/base/memory/connection-pool.ts';
+import { SCHEDULER_GRAIN_MS } from '../../../../src/base/scheduler.ts';
 import { NOTHING } from '../../../../src/core/queue/state/bounds.ts';
-import { DISPATCH_LAG_MS_MAX, type Pause } from '../../../../src/core/queue/state/pauses.ts';
+import {
+  DISPATCH_LAG_MS_MAX,
+  STALLED_AFTER_MS,
+  type Pause,
+} from '../../../../src/core/queue/state/pauses.ts';
 import { shortenSlices } from '../../../support/core/short-slices.ts';
 import { LIMIT, RULES, type Rule } from './rules.ts';
 import { runIntoPause } from './run.ts';
 import { SCENARIOS } from './scenarios.ts';
-import { GROUP_KEY, idsOf, QUEUE, World } from './world.ts';
+import { GROUP_KEY, idsOf, LEASE, QUEUE, SOURCE, World } from './world.ts';
 
 /** No messages are accepted during the first two, and a rewind replaces them all. */
 const UNBOUNDED: readonly string[] = ['journal', 'leadership', 'rewind'] satisfies Pause[];
@@ -25,7 +31,7 @@ describe('a pause that does not end', () => {
     for (const [name, most] of [
       ['drop-head by count', LIMIT],
       ["a queue's TTL of 0", 0],
-      ["a queue's TTL that ends meanwhile", 0],
+      ["a queue's short TTL that ends meanwhile", 0],
     ] as const) {
       const rule = RULES.get(name) as Rule;
       const world = await runIntoPause({ scenario, rule, receiver: 'consumer' }, true);
@@ -51,7 +57,7 @@ describe('a pause that does not end', () => {
     await world.send(['first-1', 'first-2', 'first-3']);
     for (let i = 0; i < 20; i++) {
       await world.send(numbered(3, (n) => `${i}-${n}`));
-      await world.advance(DISPATCH_LAG_MS_MAX / 5);
+      await world.advance(STALLED_AFTER_MS - 1);
       consumer.grant(3);
     }
     expect([world.delivered.length, readyIn(world)]).toEqual([60, 3]);
@@ -66,6 +72,90 @@ describe('a pause that does not end', () => {
     await Promise.resolve();
     expect(readyIn(world)).toBe(4000);
     await expect.poll(() => readyIn(world)).toBe(0);
+  });
+});
+
+describe('a TTL or a retention period that ends during a pause', () => {
+  const AGE_MS = 200;
+  const ages: [string, Rule][] = [
+    ["a queue's TTL", { settings: { messageTtlMs: AGE_MS } }],
+    ["a message's TTL", { settings: {}, policy: { expirationMs: AGE_MS } }],
+    ['a TTL with expiry at the front', { settings: { messageTtlMs: AGE_MS, expiry: 'front' } }],
+    ['retention', { settings: { retentionMs: AGE_MS } }],
+  ];
+  const scenarios = Object.entries(SCENARIOS).flatMap(([pause, all]) =>
+    // The mock of `expiring` removes nothing, and no timer runs during the others.
+    [...UNBOUNDED, 'expiring'].includes(pause) ? [] : all,
+  );
+  it.each(scenarios)('ends on time: $name', async (scenario) => {
+    for (const [name, rule] of ages) {
+      const world = await runIntoPause({ scenario, rule, receiver: 'consumer' }, true);
+      expect(readyIn(world), name).toBe(0);
+    }
+  });
+});
+
+describe('a stalled receiver', () => {
+  const STALLS: Record<string, (world: World) => void> = {
+    'a consumer with a full window of bytes': (world) =>
+      world.consume({ credit: 9, creditBytes: 0, pendingCredit: () => 0 }),
+    'a consumer whose credit does not come': (world) => world.consume({ credit: 0, pendingCredit: () => 9 }),
+    'several consumers': (world) => {
+      for (let i = 0; i < 5; i++) world.consume({ credit: 0, pendingCredit: () => 9 });
+    },
+    'a consumer without memory': (world) => {
+      vi.spyOn(ConnectionPool.prototype, 'allowance').mockReturnValue(0);
+      world.consume({ credit: 9 });
+    },
+    'a long poll without memory': (world) => {
+      vi.spyOn(ConnectionPool.prototype, 'allowance').mockReturnValue(0);
+      void world.broker.receive({ channel: QUEUE, max: 9, waitMs: 3_600_000, dispatchMode: LEASE });
+    },
+  };
+  afterEach(() => vi.restoreAllMocks());
+
+  describe.each(Object.entries(STALLS))('%s', (_, stall) => {
+    it.each([
+      ['a TTL of 0', { messageTtlMs: NOTHING }, 0],
+      ['a short TTL', { messageTtlMs: 1 }, 0],
+      ['a length limit', { maxLength: LIMIT }, LIMIT],
+    ])('holds back %s only once', async (_name, settings, kept) => {
+      const world = await new World().open(settings);
+      stall(world);
+      await world.send(numbered(5, String));
+      expect(readyIn(world)).toBe(5);
+      await world.advance(STALLED_AFTER_MS);
+      expect(readyIn(world)).toBe(kept);
+
+      await world.broker.purge(QUEUE, 'all');
+      await world.advance(DISPATCH_LAG_MS_MAX);
+      await world.send(numbered(5, String));
+      await world.advance(SCHEDULER_GRAIN_MS);
+      expect(readyIn(world)).toBe(kept);
+    });
+
+    it('makes no room for dead letters in a full queue', async () => {
+      const world = await new World().open(REJECTING);
+      const letters = await world.hold(numbered(9, String), SOURCE);
+      stall(world);
+      await world.send(['first'], { policy: { expirationMs: 0 } });
+      await world.advance(STALLED_AFTER_MS);
+      await world.broker.settle({ tokens: letters, settlement: { kind: 'reject' } });
+      await world.quiet();
+      expect(readyIn(world)).toBe(LIMIT);
+    });
+  });
+
+  it('is waited for again once it has had room', async () => {
+    const world = await new World().open({ messageTtlMs: NOTHING });
+    const consumer = world.consume({ credit: 0, pendingCredit: () => 9 });
+    await world.send(['dropped']);
+    await world.advance(STALLED_AFTER_MS);
+    consumer.grant(1);
+    await world.send(['first', 'second']);
+    await world.advance(STALLED_AFTER_MS - 1);
+    consumer.grant(1);
+    expect(idsOf(world.delivered)).toEqual(['first', 'second']);
   });
 });
 

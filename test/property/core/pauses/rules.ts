@@ -1,11 +1,12 @@
 import type { OutgoingMessage } from '../../../../src/core/message.ts';
 import type { QueueSettings } from '../../../../src/core/queue-types.ts';
 import { NOTHING } from '../../../../src/core/queue/state/bounds.ts';
+import { STALLED_AFTER_MS } from '../../../../src/core/queue/state/pauses.ts';
 import { BODY_BYTES, DEAD } from './world.ts';
 
 export const LIMIT = 2;
-/** How far the clock moves during the pause. */
-export const PAUSE_MS = 1500;
+/** How far the clock moves during the pause. A receiver that is blocked for longer has stalled. */
+export const PAUSE_MS = STALLED_AFTER_MS - 1;
 
 /** One way in which a queue drops or refuses messages. */
 export interface Rule {
@@ -47,8 +48,8 @@ function expiryRules(expiry: QueueSettings['expiry']): [string, Rule][] {
   return [
     [`a queue's TTL of 0${where}`, { settings: { ...settings, messageTtlMs: NOTHING } }],
     [`a message's TTL of 0${where}`, { settings, policy: { expirationMs: 0 } }],
-    [`a queue's TTL that ends meanwhile${where}`, { settings: { ...settings, messageTtlMs: 50 } }],
-    [`a message's TTL that ends meanwhile${where}`, { settings, policy: { expirationMs: 50 } }],
+    [`a queue's short TTL that ends meanwhile${where}`, { settings: { ...settings, messageTtlMs: 50 } }],
+    [`a message's short TTL that ends meanwhile${where}`, { settings, policy: { expirationMs: 50 } }],
   ];
 }
 
@@ -61,6 +62,5 @@ export const RULES: ReadonlyMap<string, Rule> = new Map<string, Rule>([
     'a TTL of 0 with priorities',
     { settings: { messageTtlMs: NOTHING, maxPriority: 2 }, hasPriorities: true },
   ],
-  ['retention that ends meanwhile', { settings: { retentionMs: 50 } }],
   ['drop-head after a requeue', { settings: { maxLength: LIMIT, deadLetter }, arrival: 'requeue' }],
 ]);

@@ -3,8 +3,8 @@ import { ConnectionPool } from '../../../../src/base/memory/connection-pool.ts';
 import { Slice } from '../../../../src/base/slices.ts';
 import { RewindWork } from '../../../../src/core/log/rewind-work.ts';
 import type { ConsumeRequest, MessageSelector, QueueSettings } from '../../../../src/core/queue-types.ts';
-import { DeadLetters } from '../../../../src/core/queue/dead-letter/dead-letters.ts';
 import { GroupHold } from '../../../../src/core/queue/dispatch/group-holds.ts';
+import { QueueLimits } from '../../../../src/core/queue/limits/queue-limits.ts';
 import type { Pause } from '../../../../src/core/queue/state/pauses.ts';
 import { Pipeline } from '../../../../src/core/records/pipeline.ts';
 import type { MemoryJournalOptions } from '../../../../src/journal/memory/index.ts';
@@ -119,7 +119,7 @@ export const SCENARIOS: Readonly<Record<Pause, readonly [Scenario, ...Scenario[]
         await world.send(['ahead']);
         await world.send([EXPIRED], { policy: { expirationMs: 1 } });
         await world.advance(10);
-        if (isPausing) vi.spyOn(DeadLetters.prototype, 'mayExpireAtFront').mockReturnValue(false);
+        if (isPausing) vi.spyOn(QueueLimits.prototype, 'mayExpireAtFront').mockReturnValue(false);
         await world.broker.receive({ channel: QUEUE, max: 1, waitMs: 0, dispatchMode: { kind: 'auto' } });
       },
       end: () => vi.restoreAllMocks(),

@@ -112,6 +112,7 @@ export class World {
   async quiet(): Promise<void> {
     for (let turns = 0, before = ''; turns < QUIET_TURNS; turns++) {
       await new Promise(setImmediate);
+      this.broker.checkInvariants();
       const { ready, inFlight, subChannels } = this.broker.queueStats(QUEUE)!;
       const now = [this.delivered.length, ready, inFlight, subChannels].join();
       if (now !== before) turns = 0;
