@@ -1,6 +1,6 @@
 import type { BodyBudget } from '../../base/body-budget.ts';
 import type { StoredMessage } from '../../core/message.ts';
-import { BATCH } from './endpoints.ts';
+import { MOVE_BATCH } from '../../connectors/kit/delivery/move-loop.ts';
 
 /** The part of the memory for requests that the batches of all routes can take. */
 const ROUTES_PART = 1 / 4;
@@ -110,7 +110,7 @@ export class BatchMemory {
 
 /** What to reserve for a batch from a source that holds this much. It has one message, however large that is. */
 export function estimateBatch(bytes = 0, messages = 0): number {
-  return Math.max(BATCH.bytesMax, Math.ceil(bytes / Math.max(messages, 1)));
+  return Math.max(MOVE_BATCH.bytesMax, Math.ceil(bytes / Math.max(messages, 1)));
 }
 
 export function measureBatch(read: readonly { readonly message: StoredMessage }[]): number {

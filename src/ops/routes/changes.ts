@@ -27,7 +27,7 @@ import { compileFilter } from './filter.ts';
 import type { Change } from '../../core/registry/types.ts';
 import { routesFrom } from '../../core/queue-state.ts';
 import type { Broker } from '../../core/broker-api.ts';
-import { BATCH } from './endpoints.ts';
+import { MOVE_BATCH } from '../../connectors/kit/delivery/move-loop.ts';
 import { ownerOf } from '../../core/access/owner.ts';
 
 const ROUTES_MAX = 1_000;
@@ -339,8 +339,8 @@ async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: strin
   for (;;) {
     const tokens = await broker.receive({
       channel,
-      max: BATCH.messagesMax,
-      maxBytes: BATCH.bytesMax,
+      max: MOVE_BATCH.messagesMax,
+      maxBytes: MOVE_BATCH.bytesMax,
       waitMs: 0,
       dispatchMode: { kind: 'lease', leaseMs: 0 },
       isIntermediary: true,

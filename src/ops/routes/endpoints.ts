@@ -4,9 +4,6 @@ import type { StoredMessage } from '../../core/message.ts';
 import type { Removal, SendOutcome } from '../../core/queue-types.ts';
 import type { MoveSource } from '../../connectors/kit/delivery/move.ts';
 
-/** A batch has at most this many messages, and this many bytes unless it has only one. */
-export const BATCH = { messagesMax: 1_000, bytesMax: 2 * 1024 * 1024 } as const;
-
 /** A message in its source. */
 export interface Stored {
   readonly channel: ChannelName;

@@ -5,7 +5,7 @@ import type { Change } from '../../core/registry/types.ts';
 import type { RouteParts } from './parts.ts';
 import { INTERNAL_SUBSCRIPTION_KIND, type RouteRecord } from './records.ts';
 import type { QueueSettings } from '../../core/queue-types.ts';
-import { BATCH } from './endpoints.ts';
+import { MOVE_BATCH } from '../../connectors/kit/delivery/move-loop.ts';
 import {
   newInternalSubscription,
   internalSubscriptionsOfRoute,
@@ -149,9 +149,9 @@ async function holdsMessages(
   await broker.refresh([queue]);
   const stats = broker.queueStats(queue);
   if (stats === undefined || isEmpty(stats)) return false;
-  if (endedAt === undefined || stats.delayed + stats.inFlight > 0 || stats.ready > BATCH.messagesMax)
+  if (endedAt === undefined || stats.delayed + stats.inFlight > 0 || stats.ready > MOVE_BATCH.messagesMax)
     return true;
-  const ready = await broker.peek(queue, stats.ready, { maxBytes: BATCH.bytesMax });
+  const ready = await broker.peek(queue, stats.ready, { maxBytes: MOVE_BATCH.bytesMax });
   return ready.length < stats.ready || ready.some(({ enqueuedAt }) => enqueuedAt <= endedAt);
 }
 

@@ -2,8 +2,8 @@ import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { measureBatch, type Reservation } from './batch-memory.ts';
 import { LogPosition } from './log-position.ts';
+import { MOVE_BATCH } from '../../connectors/kit/delivery/move-loop.ts';
 import {
-  BATCH,
   type Result,
   type RouteBatch,
   type RouteSource,
@@ -99,14 +99,14 @@ export class LogReader implements RouteSource {
     const { length } = this.#partitions;
     const partitionOf = ({ log }: LogPosition): number => this.#reading.parts.placement.partitionOf({ log });
     let bytes = 0;
-    for (let i = 0; i < length && messages.length < max && bytes < BATCH.bytesMax; i++) {
+    for (let i = 0; i < length && messages.length < max && bytes < MOVE_BATCH.bytesMax; i++) {
       const { position, place } = this.#partitions[this.#turn % length] as Partition;
       // One entry can advance only the positions of one journal.
       if (partitionOf(position) !== partitionOf(positions[0] ?? position)) break;
       this.#turn++;
       if (!position.isReadable) continue;
       const page = await position
-        .read(max - messages.length, BATCH.bytesMax - bytes)
+        .read(max - messages.length, MOVE_BATCH.bytesMax - bytes)
         .catch((error: unknown) => {
           this.#error = BrokerError.from(error);
           position.reset();

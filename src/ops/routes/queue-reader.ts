@@ -1,32 +1,29 @@
-import type { Delivery, ReceiveRequest, SendOutcome, Ack } from '../../core/queue-types.ts';
-import { BATCH, type Result, type RouteBatch, type RouteSource, type Store } from './endpoints.ts';
+import type { Delivery, SendOutcome, Ack } from '../../core/queue-types.ts';
+import { MOVE_BATCH } from '../../connectors/kit/delivery/move-loop.ts';
+import type { Result, RouteBatch, RouteSource, Store } from './endpoints.ts';
 import { readTaken, type Reading } from './message.ts';
 import { estimateBatch, measureBatch, type Reservation } from './batch-memory.ts';
-import { requeue } from '../../core/lease-ends.ts';
+import { HeldBatch, LONG_WAIT_MS } from '../../connectors/kit/delivery/held-batch.ts';
 
-/** The wait of one receive. It is in message time, so a short one would make a long jump of the test clock slow. */
-const WAIT_MS = 24 * 3_600_000;
 /** A receive that waits can reserve no memory, so it takes only this much, or one message. */
 const WAITING_BYTES_MAX = 256 * 1024;
 
 /** Takes a queue's messages in batches. They stay in the queue until the route has finished them. */
 export class QueueReader implements RouteSource {
   readonly #reading: Reading;
-  readonly #consumer: string;
-  /** Their leases have no end, so they must be settled or released before anything else is taken. */
-  #held: readonly Delivery[] = [];
+  readonly #held: HeldBatch;
   #reservation: Reservation | undefined;
 
   constructor(reading: Reading, consumer: string) {
     this.#reading = reading;
-    this.#consumer = consumer;
+    this.#held = new HeldBatch(reading.parts.broker, consumer);
   }
 
   async take(signal: AbortSignal, max: number): Promise<RouteBatch | undefined> {
     await this.#release();
     try {
       await this.#lease(signal, max);
-      return this.#held.length === 0 ? undefined : this.#batch();
+      return this.#held.deliveries.length === 0 ? undefined : this.#batch();
     } catch (error) {
       await this.#release();
       throw error;
@@ -43,9 +40,14 @@ export class QueueReader implements RouteSource {
         max,
         estimateBatch(stats?.bytes, stats && stats.ready + stats.delayed + stats.inFlight),
       );
-    if (this.#held.length > 0) return;
-    await this.#receive({ signal, max, maxBytes: WAITING_BYTES_MAX, waitMs: WAIT_MS });
-    const bytes = measureBatch(this.#held);
+    if (this.#held.deliveries.length > 0) return;
+    await this.#held.take(this.#reading.resource.channel, {
+      signal,
+      max,
+      maxBytes: WAITING_BYTES_MAX,
+      waitMs: LONG_WAIT_MS,
+    });
+    const bytes = measureBatch(this.#held.deliveries);
     this.#reservation = parts.batchMemory.tryReserve(bytes);
     if (this.#reservation !== undefined) return;
     await this.#release();
@@ -54,24 +56,18 @@ export class QueueReader implements RouteSource {
 
   async #leaseReserved(signal: AbortSignal, max: number, bytes: number): Promise<void> {
     this.#reservation = await this.#reading.parts.batchMemory.reserve(bytes, signal);
-    await this.#receive({ signal, max, maxBytes: BATCH.bytesMax, waitMs: 0 });
-    this.#reservation?.resize(measureBatch(this.#held));
-  }
-
-  async #receive(limits: Pick<ReceiveRequest, 'signal' | 'max' | 'maxBytes' | 'waitMs'>): Promise<void> {
-    if (limits.signal?.aborted === true) return;
-    this.#held = await this.#reading.parts.broker.receive({
-      ...limits,
-      channel: this.#reading.resource.channel,
-      dispatchMode: { kind: 'lease', leaseMs: 0 },
-      isIntermediary: true,
-      consumer: this.#consumer,
+    await this.#held.take(this.#reading.resource.channel, {
+      signal,
+      max,
+      maxBytes: MOVE_BATCH.bytesMax,
+      waitMs: 0,
     });
+    this.#reservation?.resize(measureBatch(this.#held.deliveries));
   }
 
   #batch(): RouteBatch {
     return {
-      messages: this.#held.map(
+      messages: this.#held.deliveries.map(
         ({ channel, sequence, enqueuedAt: storedAt, message, reRoutedFrom, attempt }) =>
           readTaken(this.#reading, { channel, sequence, storedAt, message, reRoutedFrom, attempt }),
       ),
@@ -92,7 +88,7 @@ export class QueueReader implements RouteSource {
   async #finish(results: readonly Result[], store: Store): Promise<readonly SendOutcome[]> {
     const { isObserved } = this.#reading.parts.events;
     const deliveries = results.map((result, i): Ack => {
-      const { channel, sequence, attempt } = this.#held[i] as Delivery;
+      const { channel, sequence, attempt } = this.#held.deliveries[i] as Delivery;
       if (!isObserved && result.event === 'moved') return { channel, sequence, attempt };
       const { copyId, ...report } = result;
       return {
@@ -103,14 +99,12 @@ export class QueueReader implements RouteSource {
       };
     });
     const outcomes = await store({ form: 'queue-transfer', acks: deliveries });
-    this.#held = this.#held.slice(results.length);
+    this.#held.moved(results.length);
     return outcomes;
   }
 
   async #release(): Promise<void> {
     this.#reservation?.release();
-    if (this.#held.length === 0) return;
-    await this.#reading.parts.broker.settle({ tokens: this.#held, settlement: requeue('recalled') });
-    this.#held = [];
+    await this.#held.release();
   }
 }

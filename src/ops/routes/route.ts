@@ -1,10 +1,10 @@
 import { realTime } from '../../base/clock.ts';
-import { nextTurn } from '../../base/turn.ts';
-import { DeliveryLoop, type Intake } from '../../connectors/kit/delivery/delivery-loop.ts';
+import { MoveLoop } from '../../connectors/kit/delivery/move-loop.ts';
 import { pause } from '../../connectors/kit/delivery/pause.ts';
+import { RepeatedFailures } from '../../connectors/kit/delivery/repeated-failures.ts';
 import type { Resource } from '../../connectors/kit/resources/resources.ts';
 import { BrokerError } from '../../core/errors.ts';
-import { BATCH, type RouteBatch } from './endpoints.ts';
+import type { RouteBatch } from './endpoints.ts';
 import type { LocalSource } from './local-source.ts';
 import { Forwarder, type RouteCounts } from './forward.ts';
 import type { LocalTarget } from './local-target.ts';
@@ -13,15 +13,8 @@ import type { RouteRecord } from './records.ts';
 import { routingOf } from '../resources/view.ts';
 import type { Lookup } from './names.ts';
 
-/** The pause after a failure doubles from the first to the second. It is real time, as a full target is. */
-const PAUSE_MS = { min: 10, max: 250 } as const;
 /** After the first subscriber of a new topic, the others get this long before the backlog arrives. */
 const NEW_TOPIC_MS = 250;
-
-interface Job {
-  readonly batch: RouteBatch;
-  readonly finish: () => void;
-}
 
 /** Carries messages from a source to a target, one batch at a time. */
 export class Route {
@@ -31,11 +24,11 @@ export class Route {
   readonly #source: LocalSource;
   readonly #target: LocalTarget;
   readonly #forwarder: Forwarder;
-  readonly #loop: DeliveryLoop<Job>;
+  readonly #loop: MoveLoop<RouteBatch>;
+  readonly #repeated: RepeatedFailures;
   /** Why no batch could be taken, and why the last one was not finished. */
   #idleReason: string | undefined;
   #failure: string | undefined;
-  #loggedFailure: string | undefined;
 
   constructor(
     parts: RouteParts,
@@ -47,21 +40,11 @@ export class Route {
     this.#source = source;
     this.#target = target;
     this.#forwarder = new Forwarder(parts, record, counts);
-    this.#loop = new DeliveryLoop<Job>({
-      broker: parts.broker,
-      clock: parts.clock,
-      // A batch settles itself, because that happens in the journal entry of its copies.
-      source: {
-        open: (intake) => intake.supervise(this.#poll(intake)),
-        deliveriesOf: () => [],
-        recover: async (_job, error) => this.#failed(error),
-        finished: ({ finish }) => finish(),
-      },
-      deliver: ({ batch }) => this.#deliver(batch).then(() => ({ kind: 'settled' })),
-      failures: 'route-waiting',
-      holdsClockJumps: true,
-      onInternalError: (error) =>
-        parts.log.error('Internal error in a route', { route: record.definition.name, error }),
+    this.#repeated = new RepeatedFailures(parts.clock);
+    this.#loop = new MoveLoop(parts.clock, {
+      take: (closing, max) => this.#take(closing, max),
+      move: (batch) => this.#deliver(batch),
+      onRefused: (error) => this.#failed(error),
     });
   }
 
@@ -78,39 +61,15 @@ export class Route {
 
   /** Finishes the running batch. With `isRemoved`, the source forgets how far it has been read. */
   async stop(isRemoved: boolean): Promise<void> {
-    await this.#loop.drain();
+    await this.#loop.stop();
     await this.#source.close(isRemoved).catch((error: unknown) => this.#failed(error));
   }
 
-  async #poll(intake: Intake<Job>): Promise<void> {
-    const clock = realTime(this.#parts.clock);
-    let pauseMs: number = PAUSE_MS.min;
-    while (!intake.closing.aborted) {
-      if (await this.#carryBatch(intake)) {
-        pauseMs = PAUSE_MS.min;
-        // With a store in memory, a long backlog would otherwise keep everything else waiting.
-        await nextTurn();
-        continue;
-      }
-      await pause(clock, pauseMs, intake.closing);
-      pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max);
-    }
-  }
-
-  /** Whether a batch was finished. This is apart from `#poll`, so that nothing refers to the batch during a pause. */
-  async #carryBatch(intake: Intake<Job>): Promise<boolean> {
-    const batch = await this.#take(intake.closing);
-    if (batch === undefined) return false;
-    await new Promise<void>((finish) => intake.start({ batch, finish }));
-    return this.#failure === undefined;
-  }
-
-  async #take(closing: AbortSignal): Promise<RouteBatch | undefined> {
+  async #take(closing: AbortSignal, max: number): Promise<RouteBatch | undefined> {
     try {
       if (!(await this.#untilTargetIsUsable(closing))) return undefined;
       this.#idleReason = undefined;
-      // One message is enough to see whether an obstacle is still there.
-      return await this.#source.take(closing, this.#failure === undefined ? BATCH.messagesMax : 1);
+      return await this.#source.take(closing, max);
     } catch (error) {
       this.#idleReason = this.#logged(error);
       if (!this.#source.isOpen) await this.#untilFollowed(closing);
@@ -176,8 +135,7 @@ export class Route {
   /** Returns the reason for waiting. A reason that repeats is logged once. */
   #logged(caught: unknown): string {
     const { kind, message, cause, errorCode, detail } = BrokerError.from(caught);
-    if (kind === 'draining' || message === this.#loggedFailure) return message;
-    this.#loggedFailure = message;
+    if (kind === 'draining' || !this.#repeated.isNew(message)) return message;
     const fields = {
       route: this.#record.definition.name,
       reason: message,

@@ -291,7 +291,7 @@ describe('the bridge', () => {
       await send(channel, 'in', body, { persistent: true, headers: { 'x-delay': Number(body) * 1_000_000 } });
     journal.faults.lowSpace = true;
     await new AdminApi(own).call('POST', 'test/clock', { advanceMs: 3_600_000 });
-    await expect.poll(() => log.lines.join()).toContain('will try again');
+    await expect.poll(() => log.lines.join()).toContain('wait to be passed');
     journal.faults.lowSpace = false;
     for (const payload of ['1', '2']) await client.receive({ payload });
     expect(await client.rest()).toEqual([]);

@@ -1,25 +1,19 @@
+import { Slice } from '../../../base/slices.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import type { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
-import type { Delivery } from '../../../core/queue-types.ts';
-import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.ts';
-import { DeliveryLoop } from '../../kit/delivery/delivery-loop.ts';
+import type { Delivery, SendOutcome } from '../../../core/queue-types.ts';
+import { MOVE_COPIES_MAX, QueueMove, type Moved } from '../../kit/delivery/queue-move.ts';
 import { channelOf } from '../mapping/queue-channel.ts';
-import { AMQP_LIMITS } from '../config.ts';
 import type { ConnectionContext } from '../connection/context.ts';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.ts';
 import { AMQP_VIEW } from '../mapping/event-view.ts';
 import { decodeRoute, partsOf } from '../mapping/message-origin.ts';
-import { readPublishProperties, type PublishProperties } from '../mapping/publish-properties.ts';
+import { readPublishProperties } from '../mapping/publish-properties.ts';
 import type { Queue } from '../model/types.ts';
 import type { Vhost } from '../topology/vhost.ts';
 import { decodeProperties } from '../wire/properties.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
-import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
-
-/** The messages, and their bytes, that are being routed at once. */
-const WINDOW = 200;
-const WINDOW_BYTES = 8 * 2 ** 20;
 
 /** A full queue does what it does for a client's publish. Waiting would hold up the other exchanges of the virtual host. */
 const NO_WAITING = { form: 'due', allOrNothing: false, onlyAsLeader: true } as const;
@@ -37,61 +31,77 @@ interface DelayQueue {
   readonly publicationIn: (metadata: string) => number | undefined;
 }
 
-interface Routed {
-  readonly queues: readonly Queue[];
-  readonly publication: number | undefined;
+interface Due {
+  readonly delivery: Delivery;
+  /** False if an earlier attempt has removed it from the delay queue, and its queues were deleted before it arrived. */
   readonly isHeld: boolean;
 }
 
-/** Routes each message of a delay queue when its delay ends, by the bindings of that moment. */
-export function routeWhenDue(context: DueContext, from: DelayQueue): DeliveryLoop<Delivery> {
-  const { clock, log } = context;
-  const broker = ownBrokerOf(context);
-  const { channel } = from;
-  const warn = (error: BrokerError): void => {
-    if (error.kind !== 'not-found')
-      log.warn('Failed to route a delayed AMQP message; it will be tried again', { channel, error });
-  };
-  const loop = new DeliveryLoop<Delivery>({
-    broker,
-    clock,
-    source: new ConsumerSource({
-      broker,
-      clock,
-      window: fixedWindow(WINDOW),
-      bytesMax: WINDOW_BYTES,
-      request: () => ({ channel, dispatchMode: { kind: 'lease', leaseMs: 0 }, consumer: 'delayed exchange' }),
-      onConsumeError: warn,
-      onAttemptError: warn,
-    }),
-    deliver: (delivery) => route(context, from, delivery).then(() => ({ kind: 'settled' })),
-    failures: {
-      events: context.events,
-      targetOf: () => targetOfQueue(channel, 'the queues of a delayed exchange'),
-    },
-    holdsClockJumps: true,
-    onInternalError: (error) =>
-      log.error('Internal error while routing a delayed AMQP message', { channel, error }),
-  });
-  loop.start();
-  return loop;
+/** Where a due message goes. */
+interface Routed {
+  readonly due: Due;
+  readonly queues: readonly Queue[];
+  /** One for each of `queues`. */
+  readonly copies: readonly OutgoingMessage[];
+  /** Set if it goes nowhere. Call it when the message has left the delay queue. */
+  readonly reportDrop?: () => void;
 }
 
-/** `isHeld` is false if an earlier attempt has removed the waiting message, and its queues were deleted before it arrived. */
-async function route(
+/** Routes the messages of a delay queue when their delays end, in that order, by the bindings of that moment. */
+export function routeWhenDue(context: DueContext, from: DelayQueue): QueueMove {
+  const { clock, events, log } = context;
+  const { channel } = from;
+  const slice = new Slice();
+  return new QueueMove({
+    broker: ownBrokerOf(context),
+    clock,
+    log,
+    events,
+    channel,
+    consumer: 'delayed exchange',
+    waiting: 'Delayed AMQP messages wait to be routed',
+    targetName: () => 'the queues of a delayed exchange',
+    move: (deliveries) =>
+      moveFirst(
+        context,
+        from,
+        deliveries.map((delivery) => ({ delivery, isHeld: true })),
+        slice,
+      ),
+  });
+}
+
+async function moveFirst(
   context: DueContext,
   from: DelayQueue,
-  delivery: Delivery,
-  isHeld = true,
-): Promise<void> {
+  waiting: readonly Due[],
+  slice: Slice,
+): Promise<Moved> {
+  if (slice.isSpent()) await slice.next();
+  const all: Routed[] = [];
+  let copies = 0;
+  for (const due of waiting) {
+    const routed = route(context, from, due);
+    const deleting = context.topology.deletionsSettle(from.vhost, routed.queues);
+    if (deleting !== undefined && all.length > 0) break;
+    if (deleting !== undefined) return deleting.then(() => moveFirst(context, from, waiting, slice));
+    all.push(routed);
+    copies += routed.copies.length;
+    if (copies >= MOVE_COPIES_MAX || slice.isSpent()) break;
+  }
+  await store(context, from, all, slice);
+  return { count: all.length };
+}
+
+function route(context: DueContext, from: DelayQueue, due: Due): Routed {
   const { vhost, onOrphan, publicationIn } = from;
-  const parts = partsOf(delivery.message);
-  const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
   const { events, clock, topology } = context;
+  const { delivery } = due;
   const { message } = delivery;
+  const parts = partsOf(message);
+  const { exchange: name = '', routingKey = '' } = parts === undefined ? {} : decodeRoute(parts.route);
   const publication = events.isObserved ? publicationIn(message.metadata) : undefined;
-  const drop = async (reason: string): Promise<void> => {
-    if (isHeld) await remove(context, delivery);
+  const drop = (reason: string): void =>
     events.drop('unrouted', () => ({
       at: clock.now(),
       resource: name === '' ? delivery.channel : channelOf(topology.mapping, vhost.name, name),
@@ -100,47 +110,25 @@ async function route(
       reason,
       content: () => AMQP_VIEW.contentOf(message),
     }));
-  };
   const exchange = vhost.exchanges.get(name);
   if (parts === undefined || exchange === undefined) {
-    await drop(`exchange '${name}' did not exist when the delay ended`);
-    onOrphan();
-    return;
+    const reportDrop = (): void => {
+      drop(`exchange '${name}' did not exist when the delay ended`);
+      onOrphan();
+    };
+    return { due, queues: [], copies: [], reportDrop };
   }
-  const read = readPublishProperties(Buffer.from(parts.properties));
-  const keys = [routingKey, ...read.extraKeys, ...(parts.bcc ?? [])];
-  const queues = vhost.route(exchange, keys, () => decodeProperties(read.bytes));
-  const deleting = topology.deletionsSettle(vhost, queues);
-  if (deleting !== undefined) return deleting.then(() => route(context, from, delivery, isHeld));
-  if (queues.length === 0)
-    return drop(`exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`);
-  const refusals = await store(context, delivery, read, { queues, publication, isHeld });
-  if (refusals.length === 0) return;
-  // A send that stores nothing may leave its acknowledgement undone.
-  const isStillHeld = isHeld && ownBrokerOf(context).holds(delivery);
-  // Another node may have deleted the queues meanwhile.
-  await topology.deletionsSettle(vhost, queues);
-  if (refusals.length === queues.length && queues.every(({ alive }) => !alive))
-    return route(context, from, delivery, isStillHeld);
-  if (isStillHeld) await remove(context, delivery);
-  for (const refusal of refusals) events.countRefusedCopy(refusal);
-}
-
-/**
- * Returns the errors of the copies that were refused. The last journal entry also removes the waiting message, so a crash can repeat
- * copies of a very wide fan-out but not lose one.
- */
-async function store(
-  context: DueContext,
-  delivery: Delivery,
-  { policy, priority, bytes }: PublishProperties,
-  { queues, publication, isHeld }: Routed,
-): Promise<readonly BrokerError[]> {
-  const { events } = context;
-  const broker = ownBrokerOf(context);
-  const { id, body, origin, clientId, note } = delivery.message;
+  const { policy, priority, bytes, extraKeys } = readPublishProperties(Buffer.from(parts.properties));
+  const queues = vhost.route(exchange, [routingKey, ...extraKeys, ...(parts.bcc ?? [])], () =>
+    decodeProperties(bytes),
+  );
+  if (queues.length === 0) {
+    const reason = `exchange '${name}' routed it to no queue with key '${routingKey}' when the delay ended`;
+    return { due, queues, copies: [], reportDrop: () => drop(reason) };
+  }
+  const { id, body, origin, clientId, note } = message;
   const provenance = events.isObserved ? { source: delivery.channel, parentId: id, publication } : undefined;
-  const copyFor = ({ channel }: Queue): OutgoingMessage => ({
+  const copies = queues.map(({ channel }) => ({
     channel,
     id,
     body,
@@ -150,25 +138,64 @@ async function store(
     policy,
     priority,
     provenance,
-  });
-  const fitting = Math.floor(AMQP_LIMITS.batchBytes / (body.length + bytes.length));
-  const step = Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
-  const refusals: BrokerError[] = [];
-  for (let start = 0; start < queues.length; start += step) {
-    const some = queues.slice(start, start + step);
-    const isLast = start + step >= queues.length;
-    const appends = withoutDeletedStreams(context, some.filter(({ type }) => type === 'stream').map(copyFor));
-    const sends = some.filter(({ type }) => type !== 'stream').map(copyFor);
-    const outcomes = await (isLast && isHeld
-      ? broker.send(sends, { ...NO_WAITING, acks: [delivery], append: appends })
-      : broker.send(sends, { form: 'checked-send', append: appends }));
-    for (const outcome of outcomes) if (!outcome.ok) refusals.push(outcome.error);
-  }
-  return refusals;
+  }));
+  return { due, queues, copies };
 }
 
-/** Removes a message that no queue has taken. Its drop is reported at its exchange, or at the queues that refused it. */
-async function remove({ broker }: DueContext, delivery: Delivery): Promise<void> {
+/** Stores the copies and removes their messages. A message whose queues were all deleted meanwhile is routed again. */
+async function store(
+  context: DueContext,
+  from: DelayQueue,
+  all: readonly Routed[],
+  slice: Slice,
+): Promise<void> {
+  const { events, topology } = context;
+  const broker = ownBrokerOf(context);
+  const refusals = await send(context, all);
+  // Another node may have deleted the queues meanwhile.
+  if (refusals.size > 0)
+    await topology.deletionsSettle(
+      from.vhost,
+      all.flatMap(({ queues }) => queues),
+    );
+  const again: Due[] = [];
+  const left: Delivery[] = [];
+  for (const { due, queues, copies } of all) {
+    const { delivery } = due;
+    // A send that stores nothing may leave its acknowledgements undone.
+    const isHeld = due.isHeld && broker.holds(delivery);
+    const errors = refusals.size === 0 ? [] : copies.flatMap((copy) => refusals.get(copy) ?? []);
+    if (errors.length > 0 && errors.length === queues.length && queues.every(({ alive }) => !alive)) {
+      again.push({ delivery, isHeld });
+      continue;
+    }
+    if (isHeld) left.push(delivery);
+    for (const error of errors) events.countRefusedCopy(error);
+  }
+  // Their drops are reported at their exchanges, or at the queues that refused them.
   const report = { event: 'moved', reason: 'its delay ended' } as const;
-  await broker.settle({ tokens: [delivery], settlement: { kind: 'ack' }, report });
+  if (left.length > 0) await broker.settle({ tokens: left, settlement: { kind: 'ack' }, report });
+  for (const { reportDrop } of all) reportDrop?.();
+  while (again.length > 0) again.splice(0, (await moveFirst(context, from, again, slice)).count);
+}
+
+/** Returns the errors of the copies that were refused. */
+async function send(
+  context: DueContext,
+  all: readonly Routed[],
+): Promise<ReadonlyMap<OutgoingMessage, BrokerError>> {
+  const broker = ownBrokerOf(context);
+  const sends: OutgoingMessage[] = [];
+  const events: OutgoingMessage[] = [];
+  const acks: Delivery[] = [];
+  for (const { due, queues, copies } of all) {
+    for (const [i, copy] of copies.entries()) (queues[i]?.type === 'stream' ? events : sends).push(copy);
+    if (copies.length > 0 && due.isHeld) acks.push(due.delivery);
+  }
+  const append = withoutDeletedStreams(context, events);
+  const outcomes: readonly SendOutcome[] = await broker.send(sends, { ...NO_WAITING, acks, append });
+  const refusals = new Map<OutgoingMessage, BrokerError>();
+  for (const [i, outcome] of outcomes.entries())
+    if (!outcome.ok) refusals.set(sends[i] as OutgoingMessage, outcome.error);
+  return refusals;
 }

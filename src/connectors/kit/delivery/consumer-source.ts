@@ -3,6 +3,7 @@ import type { Broker } from '../../../core/broker-api.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { Consumer, ConsumeRequest, ConsumerProfile, Delivery } from '../../../core/queue-types.ts';
 import { RECOVERY_MS, type Intake, type Source } from './delivery-loop.ts';
+import { RepeatedFailures } from './repeated-failures.ts';
 import type { PauseState } from './run-as-user.ts';
 import { requeue } from '../../../core/lease-ends.ts';
 
@@ -33,11 +34,14 @@ export interface ConsumerSourceOptions {
   prepare?(): Promise<void>;
   /** Reports that the queue could not be consumed. The source tries again. */
   onConsumeError(error: BrokerError): void;
-  /** Reports that an attempt failed inside the broker. Its message is delivered again. */
+  /** Reports that an attempt failed inside the broker. Its message is delivered again. A reason that repeats is reported once. */
   onAttemptError(error: BrokerError): void;
 }
 
-/** Takes single messages through a consumer, whose credit is the room in a concurrency window. */
+/**
+ * Takes single messages through a consumer, whose credit is the room in a concurrency window. Each is retried by itself, so others overtake
+ * it. A move that must keep the order uses `QueueMove`.
+ */
 export class ConsumerSource implements Source<Delivery> {
   readonly #options: ConsumerSourceOptions;
   /** Undefined before the loop starts and after it closes. */
@@ -50,11 +54,13 @@ export class ConsumerSource implements Source<Delivery> {
   #needsPreparing: boolean;
   #timer: Timer | undefined;
   readonly #profile: ConsumerProfile;
+  readonly #repeated: RepeatedFailures;
 
   constructor(options: ConsumerSourceOptions) {
     this.#options = options;
     this.#needsPreparing = options.prepare !== undefined;
     const { window, clock } = options;
+    this.#repeated = new RepeatedFailures(clock);
     const size = (): number => this.#running + Math.max(window.room(this.#running), 0);
     this.#profile = {
       get prefetch() {
@@ -90,7 +96,7 @@ export class ConsumerSource implements Source<Delivery> {
     const error = BrokerError.from(caught);
     // A broker that shuts down ends the lease itself. After a lost lease, the message has been purged or is delivered again.
     if (error.kind === 'draining' || error.kind === 'lease-lost') return;
-    this.#options.onAttemptError(error);
+    if (this.#repeated.isNew(error.message)) this.#options.onAttemptError(error);
     try {
       await this.#options.broker.settle({ tokens: [delivery], settlement: requeue('recalled', RECOVERY_MS) });
     } catch (refusal) {
@@ -178,7 +184,7 @@ export class ConsumerSource implements Source<Delivery> {
     this.#consumerLost();
     const error = BrokerError.from(caught);
     if (error.kind === 'draining') return;
-    this.#options.onConsumeError(error);
+    if (this.#repeated.isNew(error.message)) this.#options.onConsumeError(error);
     this.#resumeAfter(RECOVERY_MS);
   }
 

@@ -6,6 +6,7 @@ import type { ChannelName } from '../../../core/channel-name.ts';
 import { NOT_HELD_RETRY_MS } from '../../../core/core-context.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { UNCONTESTED } from '../../../core/ports/leadership.ts';
+import { MessageEvents } from '../../../core/ports/observer.ts';
 import type { Delivery, QueueSettings, SettleRequest } from '../../../core/queue-types.ts';
 import { createMemoryJournal } from '../../../journal/memory/index.ts';
 import { BatchSource, type BatchJob, type MessageBatch } from './batch-source.ts';
@@ -105,7 +106,10 @@ class Rig {
       broker: this.broker,
       clock: this.clock,
       source,
-      failures: 'route-waiting',
+      failures: {
+        events: new MessageEvents(),
+        targetOf: () => ({ place: { kind: 'queue', channel: QUEUE }, name: 'it' }),
+      },
       deliver: (job, signals) =>
         new Promise((resolve, reject) => {
           signals.stopping.addEventListener('abort', () =>

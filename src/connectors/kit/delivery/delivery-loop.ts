@@ -40,8 +40,8 @@ export interface DeliveryLoopOptions<Job> {
   readonly source: Source<Job>;
   /** Makes one attempt. A failure of the destination is an outcome. A rejection means that something failed inside the broker. */
   deliver(job: Job, signals: LoopSignals): Promise<Outcome>;
-  /** Names its targets, so that one that keeps failing is in the list of problems. A loop whose resource has a `flow` says `route-waiting` there. */
-  readonly failures: TargetReport<Job> | 'route-waiting';
+  /** Names its targets, so that one that keeps failing is in the list of problems. */
+  readonly failures: TargetReport<Job>;
   /** Whether an acknowledgement must be on disk before the next message of its group is delivered. Default: false. */
   isAckDurable?(): boolean;
   /** Makes a jump of the test clock wait for each attempt. `deliver` must then never wait for that clock. */
@@ -55,7 +55,7 @@ export interface DeliveryLoopOptions<Job> {
  */
 export class DeliveryLoop<Job> {
   readonly #options: DeliveryLoopOptions<Job>;
-  readonly #failures: TargetFailures<Job> | undefined;
+  readonly #failures: TargetFailures<Job>;
   readonly #running = new Set<Promise<void>>();
   readonly #closing = new AbortController();
   readonly #stopping = new AbortController();
@@ -63,7 +63,7 @@ export class DeliveryLoop<Job> {
 
   constructor(options: DeliveryLoopOptions<Job>) {
     this.#options = options;
-    this.#failures = options.failures === 'route-waiting' ? undefined : new TargetFailures(options.failures);
+    this.#failures = new TargetFailures(options.failures);
     // Every running attempt listens to the signals, and the source limits the number of attempts.
     setMaxListeners(0, this.#closing.signal, this.#stopping.signal);
   }
@@ -71,7 +71,7 @@ export class DeliveryLoop<Job> {
   /** Starts to take messages. Call it once. */
   start(): void {
     const { source, clock, holdsClockJumps } = this.#options;
-    if (!this.#closing.signal.aborted) this.#failures?.open();
+    if (!this.#closing.signal.aborted) this.#failures.open();
     source.open({
       closing: this.#closing.signal,
       supervise: (work) => void this.#supervise(work),
@@ -85,7 +85,7 @@ export class DeliveryLoop<Job> {
   /** Takes no more messages, and waits until those already taken are settled. Idempotent. */
   async drain(): Promise<void> {
     this.#closing.abort();
-    this.#failures?.close();
+    this.#failures.close();
     while (this.#running.size > 0) await Promise.all(this.#running);
   }
 
@@ -100,11 +100,11 @@ export class DeliveryLoop<Job> {
     const { broker, source } = options;
     try {
       const outcome = await options.deliver(job, this.#signals);
-      this.#failures?.noteOutcome(job, outcome);
+      this.#failures.noteOutcome(job, outcome);
       await applyOutcome(broker, source.deliveriesOf(job), outcome, options.isAckDurable?.() ?? false);
     } catch (error) {
       await source.recover(job, error);
-      this.#failures?.noteError(job, error);
+      this.#failures.noteError(job, error);
     } finally {
       source.finished(job);
     }

@@ -1,35 +1,29 @@
-import { realTime } from '../../../base/clock.ts';
-import type { BrokerError } from '../../../core/errors.ts';
-import type { Delivery } from '../../../core/queue-types.ts';
-import { ConsumerSource } from '../../kit/delivery/consumer-source.ts';
-import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.ts';
-import { applyOutcome, type Outcome } from '../../kit/delivery/outcome.ts';
+import { Slice } from '../../../base/slices.ts';
+import { BrokerError } from '../../../core/errors.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import { MOVE_COPIES_MAX, QueueMove, type Moved } from '../../kit/delivery/queue-move.ts';
 import { formatBytes, NO_BODY } from '../../kit/portable/message.ts';
 import type { InboxReader } from '../../kit/topic-bridge.ts';
 import { expiryOf } from '../messages/message.ts';
 import { fromPortable, isOpenTopic } from '../messages/portable.ts';
 import type { Parts } from '../parts.ts';
-import type { Publisher } from '../publishing/publisher.ts';
+import type { Publication, Publisher } from '../publishing/publisher.ts';
 import type { Limits } from '../store/queues.ts';
-import { INBOX_CHANNEL } from '../topics/names.ts';
+import type { Write } from '../store/writer.ts';
+import { INBOX_CHANNEL, STATE_CHANNEL } from '../topics/names.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 import { isEmpty } from '../../../core/queue-state.ts';
-import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
 
 const MIB = 1024 * 1024;
 /** Beyond these, the exchange's publishers are refused as by any full queue. */
 const LIMITS: Limits = { maxLength: 1_000_000, maxLengthBytes: 512 * MIB, overflow: 'reject' };
-/** Of the messages that are being passed on at once. */
-const WINDOW = { messages: 1024, bytes: 16 * MIB };
 
 const FAILED = "Failed to pass an exchange's messages to MQTT subscribers, and will try again";
-const NO_TOPIC: Outcome = {
-  kind: 'done',
-  report: {
-    event: 'dropped',
-    dropReason: 'undeliverable',
-    reason: 'it has no routing key that is an MQTT topic to which a client may publish',
-  },
+const NO_TOPIC: SettleReport = {
+  event: 'dropped',
+  dropReason: 'undeliverable',
+  reason: 'it has no routing key that is an MQTT topic to which a client may publish',
 };
 
 /**
@@ -40,9 +34,8 @@ export class Inbox {
   readonly #parts: Parts;
   readonly #publisher: Publisher;
   readonly #isOn: boolean;
-  #loop: DeliveryLoop<Delivery> | undefined;
-  #source: ConsumerSource | undefined;
-  #pausedUntil = 0;
+  readonly #slice = new Slice();
+  #loop: QueueMove | undefined;
 
   constructor(parts: Parts, publisher: Publisher) {
     this.#parts = parts;
@@ -107,8 +100,8 @@ export class Inbox {
     const { queues, warn } = this.#parts;
     if (queues.recordOf(INBOX_CHANNEL) === undefined) return true;
     if (!isEmpty(ownBrokerOf(this.#parts).queueStats(INBOX_CHANNEL))) return false;
-    // An attempt of the loop calls this, so it cannot wait for the loop.
-    void this.#loop?.drain();
+    // A move of the loop calls this, so it cannot wait for the loop.
+    void this.#loop?.stop();
     await queues
       .inTurn(INBOX_CHANNEL, () => queues.remove(INBOX_CHANNEL))
       .catch((error: unknown) => warn(`Failed to remove the empty queue ${INBOX_CHANNEL}`, error));
@@ -116,75 +109,89 @@ export class Inbox {
   }
 
   #consume(read: InboxReader): void {
-    const { context, warn } = this.#parts;
-    const { clock } = context;
-    const broker = ownBrokerOf(this.#parts);
-    const onError = (error: unknown): void => warn(FAILED, error);
-    this.#source = new ConsumerSource({
-      broker,
-      clock: realTime(clock),
-      window: { room: (running) => WINDOW.messages - running, pausedUntil: () => this.#pausedUntil },
-      bytesMax: WINDOW.bytes,
-      request: () => ({
-        channel: INBOX_CHANNEL,
-        consumer: 'MQTT subscribers',
-        dispatchMode: { kind: 'lease', leaseMs: 0 },
-      }),
-      ...(this.#isOn && { prepare: () => this.#create() }),
-      onConsumeError: onError,
-      onAttemptError: onError,
+    const { context } = this.#parts;
+    this.#loop = new QueueMove({
+      broker: ownBrokerOf(this.#parts),
+      clock: context.clock,
+      log: context.log,
+      events: context.events,
+      channel: INBOX_CHANNEL,
+      consumer: 'MQTT subscribers',
+      waiting: "An exchange's messages wait to be passed to MQTT subscribers",
+      targetName: () => 'MQTT subscribers',
+      move: (deliveries) => this.#move(deliveries, read),
+      ...(this.#isOn && { onMissing: () => this.#create() }),
     });
-    this.#loop = new DeliveryLoop({
-      broker,
-      clock,
-      source: this.#source,
-      failures: { events: context.events, targetOf: () => targetOfQueue(INBOX_CHANNEL, 'MQTT subscribers') },
-      holdsClockJumps: true,
-      onInternalError: onError,
-      deliver: async (delivery) => {
-        const outcome = await this.#publish(delivery, read);
-        if (this.#isOn) return outcome;
-        await applyOutcome(broker, [delivery], outcome, false);
-        await this.#removeIfEmpty();
-        return { kind: 'settled' };
-      },
-    });
-    this.#loop.start();
   }
 
-  async #publish(delivery: Delivery, read: InboxReader): Promise<Outcome> {
+  async #move(deliveries: readonly Delivery[], read: InboxReader): Promise<Moved> {
+    if (this.#slice.isSpent()) await this.#slice.next();
+    const writes: Write[] = [];
+    const withoutTopic: Delivery[] = [];
+    let count = 0;
+    let copies = 0;
+    for (const delivery of deliveries) {
+      const write = this.#prepare(delivery, read);
+      if (write instanceof BrokerError) {
+        if (count === 0) throw write;
+        break;
+      }
+      if (write === undefined) withoutTopic.push(delivery);
+      else writes.push(write);
+      count++;
+      copies += write?.messages.length ?? 0;
+      if (copies >= MOVE_COPIES_MAX || this.#slice.isSpent()) break;
+    }
+    await this.#store(writes);
+    const broker = ownBrokerOf(this.#parts);
+    const settlement = { kind: 'ack' } as const;
+    if (withoutTopic.length > 0) await broker.settle({ tokens: withoutTopic, settlement, report: NO_TOPIC });
+    // A message without a queued copy has no journal entry that could have removed it.
+    const unqueued = deliveries.slice(0, count).filter((delivery) => broker.holds(delivery));
+    if (unqueued.length > 0) await broker.settle({ tokens: unqueued, settlement });
+    if (!this.#isOn) await this.#removeIfEmpty();
+    return { count };
+  }
+
+  /** Returns the write that publishes the message, or its refusal. Undefined if the message has no topic. */
+  #prepare(delivery: Delivery, read: InboxReader): Write | BrokerError | undefined {
     const { config, context } = this.#parts;
     const { message: stored, expiresAt: deadline } = delivery;
     const bridged = read(stored);
     const topic = formatBytes(bridged?.key ?? NO_BODY);
-    if (bridged === undefined || !isOpenTopic(topic)) return NO_TOPIC;
+    if (bridged === undefined || !isOpenTopic(topic)) return undefined;
     const now = context.clock.now();
     const seconds = deadline === 0 ? undefined : (deadline - now) / 1000;
     const expiresAt = Math.round(expiryOf(seconds, config.capabilities.maxMessageExpirySeconds, now));
-    const error = await new Promise<BrokerError | undefined>((done) => {
-      this.#publisher.publish({
-        message: { ...fromPortable(topic, bridged), expiresAt },
-        clientId: stored.clientId,
-        note: stored.note,
-        id: stored.hasOwnId ? stored.id : undefined,
-        toExchange: 'never',
-        fromInbox: delivery,
-        mustFollow: true,
-        done,
-      });
-    });
-    // A message without a queued copy has no journal entry that could have removed it.
-    if (error === undefined) return { kind: ownBrokerOf(this.#parts).holds(delivery) ? 'done' : 'settled' };
-    if (error.kind === 'lease-lost') return { kind: 'settled' };
-    this.#pause(error);
-    return { kind: 'interrupted', cause: 'unsent', error: error.message };
+    let result: Write | BrokerError | undefined;
+    const publication: Publication = {
+      message: { ...fromPortable(topic, bridged), expiresAt },
+      clientId: stored.clientId,
+      note: stored.note,
+      id: stored.hasOwnId ? stored.id : undefined,
+      toExchange: 'never',
+      fromInbox: delivery,
+      mustFollow: true,
+      done: (error) => (result ??= error),
+    };
+    this.#publisher.publish(publication, { write: (write) => (result = write) });
+    return result;
   }
 
-  /** Takes no more messages for a while, so that none overtakes those that return to the inbox. */
-  #pause(error: BrokerError): void {
-    const { context, warn } = this.#parts;
-    warn(FAILED, error);
-    this.#pausedUntil = realTime(context.clock).now() + RECOVERY_MS;
-    this.#source?.applyWindow();
+  /** Stores the writes as one, so that all of them succeed or none does. */
+  #store(writes: readonly Write[]): Promise<void> {
+    const isState = ({ channel }: OutgoingMessage): number => Number(channel === STATE_CHANNEL);
+    const messages = writes.flatMap((write) => write.messages).sort((a, b) => isState(a) - isState(b));
+    const acks = writes.flatMap((write) => write.acks ?? []);
+    return new Promise((resolve, reject) => {
+      const done: Write['done'] = (error, refused) => {
+        for (const write of writes) write.done(error, refused);
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const lowMemory = ownBrokerOf(this.#parts).memoryRefusal(messages);
+      if (lowMemory === undefined) this.#parts.writer.write({ messages, acks, done });
+      else done(new BrokerError('unavailable', lowMemory), new Set());
+    });
   }
 }

@@ -2,7 +2,7 @@ import { Slice, runAtOnce } from '../../../base/slices.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.ts';
-import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
+import type { Ack, Delivery, SettleReport } from '../../../core/queue-types.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import type { ServiceBusConfig } from '../config.ts';
 import type { Entities } from '../entities/entities.ts';
@@ -15,8 +15,24 @@ import { deadLetterTo, inBatches, type Sending } from './outgoing.ts';
 import { sendAll } from './publisher.ts';
 import type { Router } from './router.ts';
 import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
+import { MOVE_COPIES_MAX, type Moved } from '../../kit/delivery/queue-move.ts';
 
 const HOPS_MAX = 4;
+/** One move takes no further message once its copies have this many bytes. It bounds how far a move can exceed a storage quota. */
+const MOVE_BYTES_MAX = 2 * 2 ** 20;
+/** While a target refuses messages, this many of their dead letters share a journal entry. */
+const JOINED_DEAD_LETTERS_MAX = 64;
+
+/** What becomes of one message. */
+interface Step {
+  readonly delivery: Delivery;
+  readonly sends: readonly OutgoingMessage[];
+  readonly report: SettleReport;
+  /** The entity to which it is forwarded. */
+  readonly target?: Entity;
+  /** Why it becomes a dead letter instead. */
+  readonly refusal?: string;
+}
 
 export interface ForwarderParts {
   readonly config: ServiceBusConfig;
@@ -26,7 +42,7 @@ export interface ForwarderParts {
   readonly onSent: (entity: Entity, count: number) => void;
 }
 
-/** Moves one message on: from a topic's queue to its subscriptions, or from another queue to its forwarding target. */
+/** Moves messages on: from a topic's queue to its subscriptions, or from another queue to its forwarding target. */
 export class Forwarder {
   readonly #parts: ForwarderParts;
   readonly #slice = new Slice();
@@ -35,28 +51,73 @@ export class Forwarder {
     this.#parts = parts;
   }
 
-  /** `queue` is the entity's own queue or its dead-letter queue. Resolves when the message has left it, with the reason if the target has refused it. */
-  async forward(source: Entity, queue: ChannelName, delivery: Delivery): Promise<string | undefined> {
+  /** Moves the first of the deliveries. `queue` is the entity's own queue or its dead-letter queue. */
+  async forward(source: Entity, queue: ChannelName, deliveries: readonly Delivery[]): Promise<Moved> {
     if (this.#slice.mustQueue()) await this.#slice.next();
-    const { context, router } = this.#parts;
-    const message = ServiceBusMessage.fromStored(delivery.message, delivery.channel);
-    const provenance = context.events.isObserved ? { source: queue, parentId: message.messageId } : undefined;
-    const { clientId, note } = delivery.message;
-    const sending = { clientId, note, now: context.clock.now(), provenance };
-    if (source.kind === 'topic') {
-      await this.#replace(
-        delivery,
-        runAtOnce(router.copy(source, message, { ...sending, sequenceNumber: delivery.sequence })),
-        {
-          event: 'moved',
-          reason: "the topic's rules were applied",
-        },
-      );
-      return undefined;
+    const steps: Step[] = [];
+    let copies = 0;
+    let bytes = 0;
+    for (const delivery of deliveries) {
+      const step =
+        source.kind === 'topic' ? this.#publish(source, delivery) : this.#transfer(source, queue, delivery);
+      steps.push(step);
+      copies += step.sends.length;
+      bytes +=
+        step.sends.length * (delivery.message.body.length + (delivery.message.origin?.bytes.length ?? 0));
+      if (copies >= MOVE_COPIES_MAX || bytes >= MOVE_BYTES_MAX || this.#slice.isSpent()) break;
     }
+    try {
+      await this.#store(source, steps);
+      return { count: steps.length, error: steps.at(-1)?.refusal };
+    } catch (error) {
+      // A topic waits for a full subscription. A queue dead-letters what its full target refuses.
+      if (source.kind === 'topic' || refusalOf(error) === undefined) throw error;
+      return this.#storeSingly(source, queue, steps);
+    }
+  }
+
+  /** Finds out which messages the target refuses. Their dead letters are stored with the next attempt, so that each costs no write. */
+  async #storeSingly(source: Entity, queue: ChannelName, steps: readonly Step[]): Promise<Moved> {
+    const deadLetters: Step[] = [];
+    for (const step of steps) {
+      if (this.#slice.isSpent()) await this.#slice.next();
+      if (step.refusal !== undefined) deadLetters.push(step);
+      else {
+        try {
+          await this.#store(source, [...deadLetters, step]);
+          return { count: deadLetters.length + 1 };
+        } catch (error) {
+          deadLetters.push(this.#deadLetter(source, queue, step.delivery, error));
+        }
+      }
+      if (deadLetters.length === JOINED_DEAD_LETTERS_MAX) break;
+    }
+    await this.#store(source, deadLetters);
+    return { count: deadLetters.length, error: deadLetters.at(-1)?.refusal };
+  }
+
+  #read(queue: ChannelName, delivery: Delivery): { message: ServiceBusMessage; sending: Sending } {
+    const { events, clock } = this.#parts.context;
+    const message = ServiceBusMessage.fromStored(delivery.message, delivery.channel);
+    const provenance = events.isObserved ? { source: queue, parentId: message.messageId } : undefined;
+    const { clientId, note } = delivery.message;
+    return { message, sending: { clientId, note, now: clock.now(), provenance: keptBySender(provenance) } };
+  }
+
+  #publish(topic: Entity, delivery: Delivery): Step {
+    const { message, sending } = this.#read(topic.channel, delivery);
+    const sends = runAtOnce(
+      this.#parts.router.copy(topic, message, { ...sending, sequenceNumber: delivery.sequence }),
+    );
+    return { delivery, sends, report: { event: 'moved', reason: "the topic's rules were applied" } };
+  }
+
+  #transfer(source: Entity, queue: ChannelName, delivery: Delivery): Step {
+    const { config, context, router } = this.#parts;
+    const { message: stored, sending } = this.#read(queue, delivery);
     const isDeadLetter = queue === source.deadLetters;
     const path = isDeadLetter ? source.settings.forwardDeadLetteredMessagesTo : source.settings.forwardTo;
-    const { hops = 0, deadLetterSource } = message.facts;
+    const { hops = 0, deadLetterSource } = stored.facts;
     const facts = {
       hops: hops + 1,
       deliveries: undefined,
@@ -65,61 +126,54 @@ export class Forwarder {
       deadLetterSource: isDeadLetter ? source.path : deadLetterSource,
     };
     try {
-      await this.#transfer(delivery, message.with({ facts }), path, sending);
-      return undefined;
-    } catch (error) {
-      const reason = refusalOf(error);
-      if (reason === undefined) throw error;
-      const description = BrokerError.from(error).message;
-      await this.#parts.entities.ensureTransferDeadLetters(source);
-      const target = source.transferDeadLetters;
-      const deadLetter = deadLetterTo(target, message.with(deadLetteredFor(reason, description)), sending);
-      await this.#replace(delivery, [deadLetter], {
-        event: 'dead-lettered',
+      if (facts.hops > HOPS_MAX) throw new TooManyHops();
+      const target = findEntity(context.ownBroker.registry, path);
+      if (target === undefined)
+        throw new ServiceBusError('amqp:not-found', `The forwarding target '${path}' does not exist.`);
+      const message = stored.with({ facts });
+      checkSend(target, [message], config);
+      const { sends } = runAtOnce(router.route(target, [message], sending));
+      return {
+        delivery,
+        sends,
         target,
-        reason: `it could not be forwarded: ${description}`,
-      });
-      return description;
+        report: { event: 'moved', target: target.channel, reason: 'auto-forwarding' },
+      };
+    } catch (error) {
+      return this.#deadLetter(source, queue, delivery, error);
     }
   }
 
-  async #transfer(
-    delivery: Delivery,
-    message: ServiceBusMessage,
-    path: string,
-    sending: Sending,
-  ): Promise<void> {
-    const { config, context, router, onSent } = this.#parts;
-    if ((message.facts.hops ?? 0) > HOPS_MAX) throw new TooManyHops();
-    const target = findEntity(context.ownBroker.registry, path);
-    if (target === undefined)
-      throw new ServiceBusError('amqp:not-found', `The forwarding target '${path}' does not exist.`);
-    checkSend(target, [message], config);
-    const { sends } = runAtOnce(
-      router.route(target, [message], {
-        ...sending,
-        provenance: keptBySender(sending.provenance),
-      }),
-    );
-    await this.#replace(delivery, sends, {
-      event: 'moved',
-      target: target.channel,
-      reason: 'auto-forwarding',
-    });
-    onSent(target, 1);
+  /** Throws the error if a later attempt may succeed. */
+  #deadLetter(source: Entity, queue: ChannelName, delivery: Delivery, error: unknown): Step {
+    const reason = refusalOf(error);
+    if (reason === undefined) throw error;
+    const { message, sending } = this.#read(queue, delivery);
+    const refusal = BrokerError.from(error).message;
+    const target = source.transferDeadLetters;
+    return {
+      delivery,
+      refusal,
+      sends: [deadLetterTo(target, message.with(deadLetteredFor(reason, refusal)), sending)],
+      report: { event: 'dead-lettered', target, reason: `it could not be forwarded: ${refusal}` },
+    };
   }
 
-  /** A fan-out that needs several journal entries removes the message with the last, so a crash can repeat copies but not lose one. */
-  async #replace(
-    { channel, sequence, attempt }: Delivery,
-    sends: readonly OutgoingMessage[],
-    report: SettleReport,
-  ): Promise<void> {
-    const { ownBroker } = this.#parts.context;
-    const batches = inBatches(sends);
-    if (batches.length > 1) await Promise.all(batches.slice(0, -1).map((batch) => sendAll(ownBroker, batch)));
-    const deliveries = [{ channel, sequence, attempt, report }];
-    requireStored(await ownBroker.send(batches.at(-1) ?? [], { ...WORKER_MOVE, acks: deliveries }));
+  /** Stores all copies and removes their messages, or does nothing. */
+  async #store(source: Entity, steps: readonly Step[]): Promise<void> {
+    const { context, entities, onSent } = this.#parts;
+    if (steps.some(({ refusal }) => refusal !== undefined)) await entities.ensureTransferDeadLetters(source);
+    const acks = steps.map(({ delivery: { channel, sequence, attempt }, report }): Ack => ({
+      channel,
+      sequence,
+      attempt,
+      report,
+    }));
+    const batches = inBatches(steps.flatMap(({ sends }) => sends));
+    if (batches.length > 1)
+      await Promise.all(batches.slice(0, -1).map((batch) => sendAll(context.ownBroker, batch)));
+    requireStored(await context.ownBroker.send(batches.at(-1) ?? [], { ...WORKER_MOVE, acks }));
+    for (const { target } of steps) if (target !== undefined) onSent(target, 1);
   }
 }
 

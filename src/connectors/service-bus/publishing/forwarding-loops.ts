@@ -1,20 +1,10 @@
 import type { ChannelName } from '../../../core/channel-name.ts';
-import type { BrokerError } from '../../../core/errors.ts';
-import type { Delivery } from '../../../core/queue-types.ts';
-import { ConsumerSource, fixedWindow } from '../../kit/delivery/consumer-source.ts';
-import { DeliveryLoop, RECOVERY_MS } from '../../kit/delivery/delivery-loop.ts';
+import { QueueMove } from '../../kit/delivery/queue-move.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import { findEntity, type Entity } from '../entities/entity.ts';
 import { channelOf, DEAD_LETTERS, ENTITY_KIND } from '../entities/names.ts';
 import type { Forwarder } from './forwarder.ts';
 import { Supervisor } from '../../kit/delivery/supervisor.ts';
-import { targetOfQueue } from '../../kit/delivery/target-failures.ts';
-
-/** The messages of one queue, and their bytes, that are being moved at once. */
-const WINDOW = 200;
-const WINDOW_BYTES = 8 * 2 ** 20;
-/** After a refusal, a queue forwards nothing until every refused message is back in its place, so that none overtakes another. */
-const PAUSE_MS = RECOVERY_MS + 100;
 
 /** The queue of a topic, or a queue or dead-letter queue that forwards. */
 interface Source {
@@ -54,44 +44,24 @@ export function forwardingLoops(context: ServerContext, forwarder: Forwarder): S
 function startLoop(
   { ownBroker: broker, clock, events, log }: ServerContext,
   forwarder: Forwarder,
-  { entity: { key, id, kind }, channel }: Source,
-): DeliveryLoop<Delivery> {
-  let pausedUntil = 0;
-  const warn = (error: BrokerError): void => {
-    if (error.kind !== 'not-found')
-      log.warn('Failed to move a Service Bus message on; it will be tried again', { channel, error });
-  };
-  const loop = new DeliveryLoop<Delivery>({
+  { entity: { key, id }, channel }: Source,
+): QueueMove {
+  return new QueueMove({
     broker,
     clock,
-    source: new ConsumerSource({
-      broker,
-      clock,
-      window: { ...fixedWindow(WINDOW), pausedUntil: () => pausedUntil },
-      bytesMax: WINDOW_BYTES,
-      request: () => ({ channel, dispatchMode: { kind: 'lease', leaseMs: 0 }, consumer: 'forwarding' }),
-      onConsumeError: warn,
-      onAttemptError(error) {
-        // A topic's other messages may be for other subscriptions, so they go on.
-        if (kind !== 'topic') pausedUntil = clock.now() + PAUSE_MS;
-        warn(error);
-      },
-    }),
-    deliver: async (delivery) => {
+    log,
+    events,
+    channel,
+    consumer: 'forwarding',
+    waiting: 'Service Bus messages wait to be moved on',
+    targetName: () => targetName(findEntity(broker.registry, key), channel),
+    async move(deliveries) {
       const entity = findEntity(broker.registry, key);
-      if (entity?.id !== id || !forwards(entity, channel)) return { kind: 'interrupted', cause: 'unsent' };
-      return { kind: 'settled', error: await forwarder.forward(entity, channel, delivery) };
+      return entity?.id === id && forwards(entity, channel)
+        ? forwarder.forward(entity, channel, deliveries)
+        : { count: 0 };
     },
-    failures: {
-      events,
-      targetOf: () => targetOfQueue(channel, targetName(findEntity(broker.registry, key), channel)),
-    },
-    holdsClockJumps: true,
-    onInternalError: (error) =>
-      log.error('Internal error while forwarding a Service Bus message', { channel, error }),
   });
-  loop.start();
-  return loop;
 }
 
 function forwards({ kind, channel: own, settings }: Entity, channel: ChannelName): boolean {

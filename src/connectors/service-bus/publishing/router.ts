@@ -1,5 +1,5 @@
 import { type Steps, runAtOnce } from '../../../base/slices.ts';
-import type { OutgoingMessage } from '../../../core/message.ts';
+import { keptBySender, type OutgoingMessage } from '../../../core/message.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import { subscriptionsOf, type Entity } from '../entities/entity.ts';
 import { deadLetteredFor } from '../messages/dead-letters.ts';
@@ -82,9 +82,8 @@ export class Router {
     const { events, ids, ownBroker } = this.#context;
     const { clientId, now, publication, subscriptions = subscriptionsOf(ownBroker.registry, topic) } = given;
     const explains = events.isObserved;
-    const provenance = explains
-      ? { source: topic.channel, parentId: message.messageId, publication }
-      : undefined;
+    const link = explains ? { source: topic.channel, parentId: message.messageId, publication } : undefined;
+    const provenance = given.provenance?.isKept === true ? keptBySender(link) : link;
     const { copies, misses } = yield* fanOut(message, {
       topic,
       subscriptions,
