@@ -7,13 +7,14 @@ import type { Coordinator, Member, MemberAbout } from './contract.ts';
 
 /**
  * What a node announces beside its declared services: the calls and streams of the cluster's own protocols, and what it does in them. This
- * version takes them all for granted, but the previous release refuses or distrusts a node that lacks one. So never rename or remove one.
+ * version takes all but `admit` for granted, but the previous release refuses or distrusts a node that lacks one. So never rename or remove one.
  */
 const NODE_FEATURES = [
   // Calls to a partition (`Ask` in remote/protocol.ts).
   'browse',
   'take',
   'inspect',
+  'admit',
   // A call and a service.
   'reclaim',
   // Services between nodes.

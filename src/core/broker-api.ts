@@ -21,7 +21,7 @@ import type {
   SettleResult,
   ResourceAlarm,
 } from './queue-types.ts';
-import type { SendOptions } from './send-types.ts';
+import type { AdmitRequest, AdmittedFanOut, SendOptions } from './send-types.ts';
 import type {
   AppendOptions,
   AppendResult,
@@ -54,6 +54,8 @@ export interface Broker {
   // Queues ---------------------------------------------------------------------------------------------------
   /** Stores a batch as one atomic entry, and resolves when it is durable. Outcomes are in batch order. */
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]>;
+  /** Makes the checks of a send that takes several entries, once for all of them, and stores nothing. See the kit's `storeFanOut`. */
+  admit(request: AdmitRequest): Promise<AdmittedFanOut>;
   /** The current resource alarms. Empty while sends are accepted. */
   resourceAlarms(): readonly ResourceAlarm[];
   /**
@@ -62,7 +64,7 @@ export interface Broker {
    */
   resourceAlarm(): string | undefined;
   /**
-   * The reason to keep these messages out of a batch with `isShared`: one is for a durable queue that holds too much of the memory.
+   * The reason to keep these messages out of a `SharedBatch`: one is for a durable queue that holds too much of the memory.
    * In a cluster, it knows only the controller's queues.
    */
   memoryRefusal(messages: readonly OutgoingMessage[]): string | undefined;

@@ -29,6 +29,7 @@ import {
 import type { OutgoingMessage, Translator } from './message.ts';
 import type { OutboxRouter } from './outbox/outbox-router.ts';
 import { notLeader, UNCONTESTED } from './ports/leadership.ts';
+import { admitFanOut } from './queue/enqueue/fan-out-admission.ts';
 import { formOfSend } from './queue/enqueue/forms.ts';
 import type { QueueService } from './queue/queue-service.ts';
 import type { DeadLetterRouter } from './dead-letter-types.ts';
@@ -48,7 +49,7 @@ import type {
   SettleResult,
   ResourceAlarm,
 } from './queue-types.ts';
-import type { SendOptions } from './send-types.ts';
+import { admittedFanOut, type AdmitRequest, type AdmittedFanOut, type SendOptions } from './send-types.ts';
 import { OwnedRegistry } from './registry/owned-registry.ts';
 import type { Change, RegistryEntry, RegistryView } from './registry/types.ts';
 import type { Faults } from './faults/faults.ts';
@@ -111,6 +112,16 @@ export class LocalBroker implements OpenBroker {
   send(messages: readonly OutgoingMessage[], options: SendOptions): Promise<readonly SendOutcome[]> {
     if (!this.#core.leadership.held) return Promise.reject(notLeader());
     return (this.#outboxPort ?? this.#queues).send(messages, options, formOfSend(options));
+  }
+
+  async admit(request: AdmitRequest): Promise<AdmittedFanOut> {
+    if (!this.#core.leadership.held) throw notLeader();
+    const { admission, channels } = this.#queues;
+    admitFanOut(
+      { admission, channels, subscribersOf: (log) => this.#logs.find(log)?.targets ?? [] },
+      request,
+    );
+    return admittedFanOut(request);
   }
 
   resourceAlarms(): readonly ResourceAlarm[] {

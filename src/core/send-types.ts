@@ -27,6 +27,8 @@ interface Batch extends Numbered {
    * rejects with `unavailable` instead of being forwarded to another leader.
    */
   readonly onlyAsLeader?: boolean;
+  /** Makes the batch a part of a fan-out that `Broker.admit` has admitted. Only the kit's `storeFanOut` sets it. */
+  readonly partOf?: AdmittedFanOut | undefined;
 }
 
 /** The fields that only some forms have. */
@@ -120,6 +122,70 @@ export interface PositionMove {
   readonly durable: string;
   readonly first: number;
   readonly last: number;
+}
+
+/** All that a send of several journal entries will store. */
+export interface AdmitRequest {
+  /** The form, and the options of the same names, that the send would have if it were one entry. */
+  readonly form: SendOptions['form'];
+  readonly allOrNothing: boolean;
+  readonly mayDrop: readonly ChannelName[];
+  /** A missing queue refuses the whole fan-out. */
+  readonly needsAllQueues: boolean;
+  /** The queue of its acks. */
+  readonly source: ChannelName | undefined;
+  /** See `AdmittedFanOut`. */
+  readonly via: AdmittedFanOut['via'];
+  readonly queues: readonly QueueTarget[];
+  readonly logs: readonly LogTarget[];
+  readonly largestMessageBytes: number;
+  readonly largestPartBytes: number;
+}
+
+export interface QueueTarget {
+  /** A queue, and not one of its message groups. */
+  readonly channel: ChannelName;
+  readonly messages: number;
+  readonly bodyBytes: number;
+}
+
+export interface LogTarget {
+  readonly channel: ChannelName;
+  /** The subscribed queues whose filters take none of the events. */
+  readonly unreached: readonly ChannelName[];
+}
+
+declare const admitted: unique symbol;
+
+/**
+ * The proof that a fan-out was admitted as a whole. No quota, flood or large holder of memory refuses its parts, and no route's backlog.
+ * A part may still have to wait, with `not-admitted`: for an alarm's reserve, a slow journal or a full outbox.
+ */
+export interface AdmittedFanOut {
+  readonly [admitted]: true;
+  /** Every queue had room for all its copies, so no length limit refuses one. */
+  readonly hasRoom: boolean;
+  /** All parts go to the partition of this channel, which keeps their order. Undefined: each message goes to its own. */
+  readonly via: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName } | undefined;
+}
+
+/** For the implementations of `Broker.admit`, once every check has passed. */
+export function admittedFanOut({ form, allOrNothing, via }: AdmitRequest): AdmittedFanOut {
+  const hasRoom = allOrNothing || form === 'queue-transfer' || form === 'log-transfer';
+  return { hasRoom, via } as AdmittedFanOut;
+}
+
+/** The channel whose partition writes a send that is one entry. Undefined for a send of nothing. */
+export function writerOf(
+  first: { readonly channel: ChannelName } | undefined,
+  options: SendOptions,
+): AdmittedFanOut['via'] {
+  // A shared batch stays with its queues, which its sender leads.
+  const queue = options.acks?.[0] ?? (isSharedBatch(options) ? first : undefined);
+  const log = options.positions?.[0] ?? options.append?.[0];
+  if (queue === undefined && log !== undefined) return { kind: 'log', channel: log.channel };
+  const channel = (queue ?? first)?.channel;
+  return channel === undefined ? undefined : { kind: 'queue', channel };
 }
 
 export function isTransfer(options: SendOptions): options is QueueTransfer | LogTransfer {

@@ -3,6 +3,7 @@ import { realTime, type Clock } from '../clock.ts';
 import type { Log } from '../log.ts';
 import { BulkInput } from './bulk-input.ts';
 import { ConnectionPool } from './connection-pool.ts';
+import { FanOutMemory } from './fan-out-memory.ts';
 import type { Holder } from './holder.ts';
 import { storedShareBytes } from './stored-share.ts';
 
@@ -49,6 +50,8 @@ const NO_LIMITS: MemoryLimits = { stored: Infinity, connections: Infinity, reque
 export class MemoryAccount {
   readonly limits: MemoryLimits;
   readonly requests: BodyBudget;
+  /** A part of `requests`. */
+  readonly fanOuts: FanOutMemory;
   readonly connections: ConnectionPool;
   readonly stored = new Set<StoredState>();
   readonly bulkInput = new BulkInput(() => {
@@ -72,6 +75,7 @@ export class MemoryAccount {
     this.#clock = realTime(clock);
     this.#log = log;
     this.requests = new BodyBudget(limits.requests, this.#clock);
+    this.fanOuts = new FanOutMemory(this.requests, this.#clock);
     this.connections = new ConnectionPool(limits.connections, this.#clock, (action, holder) =>
       this.#report(action, describeHolder(holder)),
     );
@@ -121,6 +125,7 @@ export class MemoryAccount {
   }
 
   stop(): void {
+    this.fanOuts.stop();
     this.requests.stop();
     this.connections.stop();
   }

@@ -1,8 +1,9 @@
+import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError, isOutage } from '../../core/errors.ts';
 import type { AppendResult } from '../../core/log-types.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
 import type { LeaseToken, SendOutcome, SettleRequest, SettleResult } from '../../core/queue-types.ts';
-import { isSharedBatch, type SendOptions } from '../../core/send-types.ts';
+import { writerOf, type AdmitRequest, type SendOptions } from '../../core/send-types.ts';
 import type { Dispatcher, Part, Scope } from './dispatcher.ts';
 import { notLeader } from '../../core/ports/leadership.ts';
 import { asUnknown, type Partition } from '../partitions/partition.ts';
@@ -28,6 +29,7 @@ export function send(
   const { together, allOrNothing, acks, append, positions } = options;
   if (
     positions !== undefined ||
+    options.partOf?.via !== undefined ||
     together === true ||
     allOrNothing === true ||
     (acks?.length ?? 0) + (append?.length ?? 0) > 0
@@ -40,6 +42,24 @@ export function send(
     partition.send(items, { ...options, call }),
   );
   return onlyResultOf(parts) ?? gatherOutcomes(parts);
+}
+
+/** Implements `Broker.admit`: asks the partition that will write the parts, and each that has a target. */
+export async function admit(dispatcher: Dispatcher, request: AdmitRequest): Promise<void> {
+  const asked = new Map<number, Promise<void>>();
+  const ask = (scope: Scope, channel: ChannelName): void => {
+    const number = dispatcher.partitionOf(scope.kind, channel);
+    if (!asked.has(number))
+      asked.set(
+        number,
+        dispatcher.one(repeatable(scope), channel, (partition) => partition.admit(request)),
+      );
+  };
+  const { via, queues, logs } = request;
+  if (via !== undefined) ask(via.kind === 'log' ? LOGS : QUEUES, via.channel);
+  for (const { channel } of queues) ask(QUEUES, channel);
+  for (const { channel } of logs) ask(LOGS, channel);
+  await Promise.all(asked.values());
 }
 
 async function gatherOutcomes(
@@ -66,13 +86,10 @@ function sendAtomically(
   messages: readonly OutgoingMessage[],
   options: SendOptions,
 ): Promise<readonly SendOutcome[]> {
-  const { acks = [], append = [] } = options;
-  // A shared batch stays with its queues, which its sender leads.
-  const log =
-    options.positions?.[0] ?? (isSharedBatch(options) && messages.length > 0 ? undefined : append[0]);
-  const [scope, first] =
-    acks.length === 0 && log !== undefined ? [LOGS, log] : [QUEUES, acks[0] ?? messages[0]];
+  const { acks = [] } = options;
+  const first = options.partOf?.via ?? writerOf(messages[0], options);
   if (first === undefined) return Promise.resolve([]);
+  const scope = first.kind === 'log' ? LOGS : QUEUES;
   const source = dispatcher.partitionOf(scope.kind, first.channel);
   const others = acks.filter(({ channel }) => dispatcher.partitionOf('queue', channel) !== source);
   const apart = new Set(others);

@@ -11,7 +11,12 @@ import type { DeletionHolds } from '../../core/ports/deletion-holds.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import type { DeadLetterRouter } from '../../core/dead-letter-types.ts';
 import type { QueueStats, RefreshOptions } from '../../core/queue-stats-types.ts';
-import type { SendOptions } from '../../core/send-types.ts';
+import {
+  admittedFanOut,
+  type AdmitRequest,
+  type AdmittedFanOut,
+  type SendOptions,
+} from '../../core/send-types.ts';
 import type * as queues from '../../core/queue-types.ts';
 import type { Change, RegistryView } from '../../core/registry/types.ts';
 import type { Catalog } from '../catalog/catalog.ts';
@@ -22,6 +27,7 @@ import { LateSubscription } from '../partitions/late-readers.ts';
 import type { OwnPartition } from '../partitions/own-partition.ts';
 import { ownChannelsOf, routedLocks } from '../partitions/routed-locks.ts';
 import {
+  admit,
   append,
   LOGS,
   LOGS_OR_CREATE,
@@ -198,6 +204,12 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.holdings.ending(sent, (all) =>
       allOrNothing !== true || all.every(({ ok }) => ok) ? acks : [],
     );
+  }
+
+  async admit(request: AdmitRequest): Promise<AdmittedFanOut> {
+    if (this.#isDraining) throw this.#parts.stopError();
+    await this.#access.pass(() => admit(this.#dispatcher, request));
+    return admittedFanOut(request);
   }
 
   /** Returns the alarms of the controller partition, because the callers keep their channels there. */

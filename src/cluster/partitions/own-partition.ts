@@ -11,7 +11,7 @@ import type { OutgoingMessage } from '../../core/message.ts';
 import type { Journal } from '../../core/ports/journal.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
 import { notLeader } from '../../core/ports/leadership.ts';
-import type { SendOptions } from '../../core/send-types.ts';
+import type { AdmitRequest, SendOptions } from '../../core/send-types.ts';
 import type * as queues from '../../core/queue-types.ts';
 import type { CatalogAccess } from '../catalog/catalog-access.ts';
 import type { HeldNames } from '../catalog/held-names.ts';
@@ -266,6 +266,17 @@ export class OwnPartition extends ChannelCalls implements LedPartition, Opened {
     const checked =
       options.early === true && options.call === undefined ? { ...options, early: false } : options;
     return this.#store(options.call, RESULTS.send, need, () => this.broker.send(messages, checked));
+  }
+
+  async admit(request: AdmitRequest): Promise<void> {
+    const need: Need = {
+      kind: 'queue',
+      of: request.queues,
+      anywhere: true,
+      all: request.logs.length > 0,
+      events: request.logs,
+    };
+    await this.#pass(need, () => this.broker.admit(request));
   }
 
   receive(request: queues.ReceiveRequest): Promise<readonly queues.Delivery[]> {

@@ -1,4 +1,5 @@
 import type { Broker } from '../../core/broker-api.ts';
+import type { AdmitRequest } from '../../core/send-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../core/errors.ts';
 import type { LogStats } from '../../core/log-types.ts';
@@ -85,6 +86,8 @@ type Operations =
 export interface Partition extends Pick<Broker, Operations> {
   /** A consumer that is cancelled with `NotHere` still says whether it was active. */
   consume(request: PlacedConsumeRequest): Consumer;
+  /** See `Broker.admit`. A leader of the previous release admits everything, and checks each part by itself. */
+  admit(request: AdmitRequest): Promise<void>;
   /** A node's first call claims all that it holds. Later ones get no answer. */
   reclaim(claim: Claim, holder?: LeaseHolder): Promise<ClaimAnswer | undefined>;
   /** Applies these settlements, and resolves when all deliveries and settlements so far are stored. */

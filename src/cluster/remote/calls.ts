@@ -4,6 +4,7 @@ import type { ChannelName } from '../../core/channel-name.ts';
 import type { ParkedRequest } from '../../core/commit-types.ts';
 import type { LogReadRequest } from '../../core/log-types.ts';
 import type { PeekOptions, PurgeScope } from '../../core/queue-types.ts';
+import type { AdmitRequest } from '../../core/send-types.ts';
 import type { InspectRequest } from '../../core/waiting-types.ts';
 import { callBatches, type BatchMethod } from '../partitions/routed-batches.ts';
 import { readEvents, readPeeked, writeEvents, writePeeked } from './answer-codec.ts';
@@ -99,6 +100,11 @@ export const CALLS = {
     kind: Ask.inspect,
     toPlain: (request: InspectRequest) => request,
     run: ({ partition }, request) => partition.inspect(request),
+  }),
+  admit: row({
+    kind: Ask.admit,
+    toPlain: (request: AdmitRequest) => request,
+    run: ({ partition }, request) => partition.admit(request),
   }),
   batches: row({
     kind: Ask.batches,

@@ -41,6 +41,7 @@ export const Ask = {
   reclaim: 25,
   /** A `CallNumber`, followed by the kind and the payload of a call. */
   numbered: 26,
+  admit: 27,
 } as const;
 
 /** Whether a message of this kind is answered. */

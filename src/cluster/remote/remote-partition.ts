@@ -1,7 +1,7 @@
 import type { BatchLogs } from '../../core/batch-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { Commit, CommitResult } from '../../core/commit-types.ts';
-import { BrokerError } from '../../core/errors.ts';
+import { BrokerError, NOT_ADMITTED } from '../../core/errors.ts';
 import type { GroupLocks, AcquiredLock } from '../../core/lock-types.ts';
 import type { AppendOptions, AppendResult, LogSubscription, SubscribeRequest } from '../../core/log-types.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
@@ -22,6 +22,8 @@ import {
   type Partition,
   type PlacedConsumeRequest,
 } from '../partitions/partition.ts';
+import type { Member } from '../contract.ts';
+import { announces } from '../features.ts';
 import { readAppended, readOutcomes, readSettled } from './answer-codec.ts';
 import { Attachment, type AnswerReader, type AttachParts } from './attachment.ts';
 import { writeCommit } from './commit-codec.ts';
@@ -30,7 +32,7 @@ import { Ask, type WriteBody } from './protocol.ts';
 import { writeProvenance } from './provenance-codec.ts';
 import { receive, RemoteConsumer, RemoteSubscription } from './remote-readers.ts';
 import { writeSend } from './send-codec.ts';
-import { isSharedBatch, type SendOptions } from '../../core/send-types.ts';
+import { isSharedBatch, type AdmitRequest, type SendOptions } from '../../core/send-types.ts';
 import { writeSettle, plainLock } from './request-codec.ts';
 import { ChannelCalls, type ChannelCall } from '../../core/channel-calls.ts';
 import { CALLS, type LockCall } from './calls.ts';
@@ -59,7 +61,7 @@ export async function attachPartition(parts: AttachParts): Promise<Partition> {
     throw new NotHere(BrokerError.from(caught).message);
   }
   await attachment.attached.promise;
-  return new RemotePartition(attachment);
+  return new RemotePartition(attachment, parts.member);
 }
 
 const refusalOfReceive = leaderOnlyCheck(RECEIVE_REQUEST);
@@ -72,9 +74,11 @@ class RemotePartition extends ChannelCalls implements Partition {
   readonly batches: BatchLogs;
   readonly groupLocks: GroupLocks;
   readonly #attachment: Attachment;
+  readonly #admits: boolean;
 
-  constructor(attachment: Attachment) {
+  constructor(attachment: Attachment, leader: Member) {
     super();
+    this.#admits = announces(leader, 'admit');
     this.#attachment = attachment;
     this.ended = attachment.ended.promise;
     this.batches = remoteBatches(attachment);
@@ -85,6 +89,10 @@ class RemotePartition extends ChannelCalls implements Partition {
     if (isSharedBatch(options)) return Promise.reject(onlyAtLeader(options.form, 'unavailable'));
     const write: WriteBody = (w, names) => writeSend(w, names, messages, options);
     return this.#store(Ask.send, write, readOutcomes, options.call);
+  }
+
+  async admit(request: AdmitRequest): Promise<void> {
+    if (this.#admits) await ask(this.#attachment, CALLS.admit, request);
   }
 
   receive(request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -178,6 +186,7 @@ class RemotePartition extends ChannelCalls implements Partition {
       new BrokerError(
         'unavailable',
         "The link to the leader of the channel's partition is overloaded. Try again later",
+        NOT_ADMITTED,
       ),
     );
   }

@@ -3,7 +3,13 @@ import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
 import type { SettleReport } from '../../core/queue-types.ts';
-import { isTransfer, type PositionMove, type SendOptions, type SharedBatch } from '../../core/send-types.ts';
+import {
+  isTransfer,
+  type AdmittedFanOut,
+  type PositionMove,
+  type SendOptions,
+  type SharedBatch,
+} from '../../core/send-types.ts';
 import { readMessages, writeMessages } from './outgoing-codec.ts';
 import { readProvenance, writeProvenance } from './provenance-codec.ts';
 import { readTokens, writeTokens } from './request-codec.ts';
@@ -52,7 +58,7 @@ export function writeSend(
   messages: readonly OutgoingMessage[],
   options: RemoteSend,
 ): void {
-  const { acks, append } = options;
+  const { acks, append, partOf } = options;
   const tail: TransferTail | undefined = isTransfer(options)
     ? {
         positions: options.positions ?? [],
@@ -60,6 +66,7 @@ export function writeSend(
         mayDrop: options.mayDrop,
       }
     : undefined;
+  const isFollowed = tail !== undefined || partOf !== undefined;
   writeMessages(w, names, messages);
   if (options.early === true && options.call !== undefined) w.u8(EARLY_PREFIX);
   if (acks !== undefined && tail === undefined) w.u8(VALID_ACKS_PREFIX);
@@ -72,8 +79,9 @@ export function writeSend(
   );
   if (acks !== undefined) writeTokens(w, names, acks);
   if (append !== undefined) writeMessages(w, names, append);
-  writeProvenance(w, append === undefined ? messages : [...messages, ...append], tail !== undefined);
-  if (tail !== undefined) writeValue(w, tail);
+  writeProvenance(w, append === undefined ? messages : [...messages, ...append], isFollowed);
+  if (isFollowed) writeValue(w, tail);
+  if (partOf !== undefined) w.u8(partOf.hasRoom ? 1 : 0);
 }
 
 /** Reads the options that follow `messages`, and adds their provenance to them. */
@@ -89,12 +97,14 @@ export function readSendOptions(
   const acks = (flags & ACKS) === 0 ? NONE : readTokens(r, names);
   const append = (flags & APPEND) === 0 ? undefined : readMessages(r, names);
   readProvenance(r, append === undefined ? messages : [...messages, ...append]);
-  const tail = r.done ? undefined : (readValue(r) as TransferTail);
+  const tail = r.done ? undefined : (readValue(r) as TransferTail | undefined);
+  const partOf = r.done ? undefined : ({ hasRoom: r.u8() === 1 } as AdmittedFanOut);
   const batch = {
     createMissing: (flags & CREATE_MISSING) !== 0,
     allOrNothing: (flags & ALL_OR_NOTHING) !== 0,
     together: (flags & TOGETHER) !== 0,
     append,
+    partOf,
   };
   if (tail !== undefined) {
     const { positions, reports, mayDrop = [] } = tail;

@@ -333,6 +333,7 @@ function createContext(
     placement,
     events,
     clients,
+    memory: context.memory,
     callRules: webhookRules(config.webhookAllow, context.ownPorts),
     clock,
     ids,

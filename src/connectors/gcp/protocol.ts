@@ -104,6 +104,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     client: undefined,
     clients: context.clients,
     ownPorts: context.ownPorts,
+    memory: context.memory,
     clock,
     ids,
     log,

@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { Log } from '../../base/log.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
@@ -41,6 +42,7 @@ export interface GcpServices {
   readonly client: Client | undefined;
   readonly clients: Clients;
   readonly ownPorts: OwnPorts;
+  readonly memory: MemoryAccount;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

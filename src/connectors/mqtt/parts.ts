@@ -42,7 +42,7 @@ export function createParts(config: MqttConfig, context: ServerContext): Parts {
   const counters = newCounters();
   const queues = new Queues(ownBroker);
   const state = new StateMap(ownBroker, queues, log);
-  const writer = new Writer(ownBroker, state, (error) => {
+  const writer = new Writer(context, ownBroker, state, (error) => {
     counters.dropped_messages_total++;
     context.events.countRefusedCopy(error);
   });

@@ -26,7 +26,7 @@ import type {
   SettleResult,
   ResourceAlarm,
 } from '../queue-types.ts';
-import type { SendOptions } from '../send-types.ts';
+import type { AdmitRequest, AdmittedFanOut, SendOptions } from '../send-types.ts';
 import type { Change, RegistryView } from '../registry/types.ts';
 import { AllowedWaits } from './allowed-waits.ts';
 import { authorizedBatches } from './authorized-batches.ts';
@@ -100,6 +100,13 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
       const error = refusals.get(index);
       return error === undefined ? (outcomes[next++] as SendOutcome) : { ok: false, error };
     });
+  }
+
+  async admit(request: AdmitRequest): Promise<AdmittedFanOut> {
+    if (request.source !== undefined) this.#require('queue', 'read', request.source);
+    for (const { channel } of request.queues) this.#require('queue', 'write', channel);
+    for (const { channel } of request.logs) this.#require('log', 'write', channel);
+    return this.#broker.admit(request);
   }
 
   resourceAlarms(): readonly ResourceAlarm[] {

@@ -16,7 +16,7 @@ type Grant<Calls extends keyof (Broker & LeaderCalls)> = Granted &
   Pick<Broker & LeaderCalls, Calls>;
 
 /** May publish to a topic or an exchange, and so to the queues behind it. */
-export type PublishGrant = Grant<'send' | 'remembers'>;
+export type PublishGrant = Grant<'send' | 'admit' | 'remembers'>;
 /** May read a queue or a stream, whichever channel holds it. */
 export type ReadGrant = Grant<
   'receive' | 'consume' | 'settle' | 'subscribe' | 'readLog' | 'sequenceAt' | 'purge'

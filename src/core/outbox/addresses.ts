@@ -1,7 +1,7 @@
 import { channelName, type ChannelName } from '../channel-name.ts';
 import type { CoreContext } from '../core-context.ts';
 import type { DeadLetterCopy } from '../dead-letter-types.ts';
-import { BrokerError } from '../errors.ts';
+import { BrokerError, NOT_ADMITTED } from '../errors.ts';
 import type { LogService } from '../log/log-service.ts';
 import type { OutgoingMessage } from '../message.ts';
 import { mintedId } from '../message-codec.ts';
@@ -117,6 +117,7 @@ export class Addresses implements OutboxPort {
       throw new BrokerError(
         'unavailable',
         'Too many messages are waiting to be forwarded to another partition. Try again later',
+        NOT_ADMITTED,
       );
   }
 

@@ -1,4 +1,4 @@
-import type { ChannelName } from '../channel-name.ts';
+import { isInternalSubscriptionName, type ChannelName } from '../channel-name.ts';
 import type { OutgoingMessage } from '../message.ts';
 import { mintedId } from '../message-codec.ts';
 import type { EnqueueRecord } from '../records/records.ts';
@@ -51,14 +51,20 @@ export class RemoteMessage extends Acceptance implements OutboxAcceptance {
   get mayBeRefused(): boolean {
     return (
       this.#form.remoteRoom === 'applies' &&
+      this.#isRefusable &&
       this.#settings.overflow !== 'drop-head' &&
       isLimited(this.#settings)
     );
   }
 
+  get #isRefusable(): boolean {
+    const { room, remoteRoom } = this.#form;
+    return remoteRoom !== 'skip' && !(room === 'except-routes' && isInternalSubscriptionName(this.channel));
+  }
+
   enter(now: number): EnqueueRecord {
     const { policy, priority, dedupId, provenance } = this.#message;
-    const refusable = this.#form.remoteRoom !== 'skip' || undefined;
+    const refusable = this.#isRefusable || undefined;
     return this.#outboxPort.enter(this.address, { policy, priority, dedupId, refusable, provenance }, now);
   }
 

@@ -12,7 +12,7 @@ import type {
 } from '../../../core/queue-types.ts';
 import type { SendOptions } from '../../../core/send-types.ts';
 import type { Claim, PlacedConsumeRequest } from '../../partitions/partition.ts';
-import { leaderOnly, local, SENT, SENT_IF_GIVEN, sentAs, type FieldTable } from './table.ts';
+import { leaderOnly, local, SENT, SENT_IF_GIVEN, sentAs, sentSince, type FieldTable } from './table.ts';
 
 const LEASE_END = {
   cause: SENT_IF_GIVEN,
@@ -58,6 +58,7 @@ export const SEND_OPTIONS = {
   call: SENT,
   // Only with `call`.
   early: SENT,
+  partOf: sentSince('0.9.0', 'Its leader checks the part as a send of its own'),
   onlyAsLeader: local('It keeps the send from being forwarded'),
 } satisfies FieldTable<SendOptions>;
 

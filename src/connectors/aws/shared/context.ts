@@ -3,6 +3,7 @@ import type { Broker } from '../../../core/broker-api.ts';
 import type { MessageEvents } from '../../../core/ports/observer.ts';
 import type { Placement } from '../../../core/ports/placement.ts';
 import type { Clock } from '../../../base/clock.ts';
+import type { MemoryAccount } from '../../../base/memory/account.ts';
 import type { IdSource } from '../../../base/ids.ts';
 import type { Log } from '../../../base/log.ts';
 import type { Faults } from '../../../core/faults/faults.ts';
@@ -24,6 +25,7 @@ export interface AwsContext {
   readonly clients: Clients;
   /** Whom subscriptions and API destinations may call. */
   readonly callRules: CallRules;
+  readonly memory: MemoryAccount;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

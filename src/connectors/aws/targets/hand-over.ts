@@ -1,5 +1,8 @@
 import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
-import { Slice } from '../../../base/slices.ts';
+import { storeFanOut } from '../../kit/fan-out/fan-out.ts';
+import { BUILT_PART, type PlannedCopy } from '../../kit/fan-out/parts.ts';
+import type { SendOptions } from '../../../core/send-types.ts';
+import { Slice, type Steps } from '../../../base/slices.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingMessage } from './delivery-queue.ts';
@@ -13,12 +16,11 @@ import type { AwsContext } from '../shared/context.ts';
 import { canReach } from '../shared/reach.ts';
 import { isTransient } from '../shared/errors.ts';
 
-/** Limits on the messages in one journal entry. A larger hand-over is split, and the options apply to its last entry. */
-const ENTRY_MESSAGES_MAX = 10_000;
-const ENTRY_BYTES_MAX = 32 * 1024 * 1024;
 const TARGETS_PER_STEP = 1_000;
+/** An estimate of what a message has besides its payload. */
+const MESSAGE_OVERHEAD_BYTES = 512;
 
-/** What happens in the same journal entry as a hand-over, so that a crash leaves both or neither. */
+/** What happens in the last journal entry of a hand-over, so that a crash leaves both or neither. */
 export interface HandOverOptions {
   /** Deliveries to acknowledge. If the lease of one has ended, nothing is stored, and the call rejects with `lease-lost`. */
   readonly deliveries?: readonly LeaseToken[];
@@ -26,10 +28,12 @@ export interface HandOverOptions {
   readonly append?: readonly OutgoingMessage[];
 }
 
-interface Planned {
-  readonly message: OutgoingMessage;
-  /** Present if the message goes straight to the target's queue. */
-  readonly direct?: HandOver;
+interface Planned extends PlannedCopy {
+  readonly handOver: HandOver;
+  /** The payload goes straight to the target's queue. */
+  readonly isDirect: boolean;
+  /** Absent: it is built when it is stored. */
+  readonly message: OutgoingMessage | undefined;
 }
 
 /**
@@ -37,7 +41,7 @@ interface Planned {
  *
  * A payload for an SQS queue is stored there at once. Any other, and one with `once`, is stored in its `queue`, which is created if it is
  * missing. `Deliveries` then delivers, retries and dead-letters it.
- * Calls are stored in their order, except while a queue is being created or with `TARGETS_PER_STEP` or more payloads.
+ * Calls are stored in their order, except while a queue is being created, or if they are so large that they pause or wait for memory.
  * If one rejects, repeat it: nothing is lost.
  */
 export async function handOver(
@@ -45,26 +49,23 @@ export async function handOver(
   handOvers: Iterable<HandOver>,
   options: HandOverOptions = {},
 ): Promise<void> {
-  let entry: Planned[] = [];
-  let bytes = 0;
+  const all: Planned[] = [];
   const last: LastBody = {};
   const slice = new Slice();
   let count = 0;
+  let builtBytes = 0;
   for (const one of handOvers) {
     if (++count % TARGETS_PER_STEP === 0 && slice.isSpent()) await slice.next();
     const planned = plan(services, one, last);
     if (planned === undefined) continue;
-    if (planned.direct === undefined && !hasDeliveryQueue(services.broker, one.queue))
+    if (!planned.isDirect && !hasDeliveryQueue(services.broker, one.queue))
       await ensureDeliveryQueue(services.broker, one.queue);
-    if (entry.length >= ENTRY_MESSAGES_MAX || bytes > ENTRY_BYTES_MAX) {
-      await store(services, entry, {});
-      entry = [];
-      bytes = 0;
-    }
-    entry.push(planned);
-    bytes += planned.message.body.length;
+    // Checking a direct message has built it. It is kept only while the bodies so far fit in one part.
+    const body = planned.message?.body;
+    if (body !== undefined && body !== all.at(-1)?.message?.body) builtBytes += body.length;
+    all.push(builtBytes <= BUILT_PART.storedBytes ? planned : { ...planned, message: undefined });
   }
-  await store(services, entry, options);
+  await store(services, all, options);
 }
 
 /** Like `handOver` for the targets of one bus, but the caller stores the copies: all or none, and only when their queues have room. */
@@ -74,13 +75,11 @@ export function handOverCopies(services: QueueContext, handOvers: readonly HandO
   const planned = handOvers
     .flatMap((one) => plan(services, one, last) ?? [])
     .map((one) =>
-      one.direct === undefined || canReach(broker, one.message)
-        ? one
-        : { message: queued(services, one.direct) },
+      one.message === undefined || canReach(broker, one.message) ? one : planOf(one.handOver, undefined),
     );
-  const queue = planned.some(({ direct }) => direct === undefined) ? handOvers[0]?.queue : undefined;
+  const queue = planned.some(({ isDirect }) => !isDirect) ? handOvers[0]?.queue : undefined;
   return {
-    sends: planned.map(({ message }) => message),
+    sends: planned.map((one) => messageOf(services, one, last)),
     ready:
       queue === undefined || hasDeliveryQueue(broker, queue) ? undefined : ensureDeliveryQueue(broker, queue),
   };
@@ -104,11 +103,29 @@ function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | 
     kind === 'queue' && one.once === undefined && one.failure === undefined && mayDeliver(services, one)
       ? queueMessage(services, one, key, { last })
       : undefined;
-  if (message === undefined || 'kind' in message) return { message: queued(services, one) };
+  if (message === undefined || 'kind' in message) return planOf(one, undefined);
   // A schedule has no client that a full quota could reject. Its payload waits in the delivery queue, so that other schedules still fire.
   const mustWait =
     one.scheduledAt !== undefined && services.clients.storageQuotas?.refusalOf([message]) !== undefined;
-  return mustWait ? { message: queued(services, one) } : { message, direct: one };
+  return planOf(one, mustWait ? undefined : message);
+}
+
+function planOf(handOver: HandOver, direct: OutgoingMessage | undefined): Planned {
+  return {
+    handOver,
+    isDirect: direct !== undefined,
+    message: direct,
+    channel: direct?.channel ?? handOver.queue,
+    bodyBytes: direct?.body.length ?? Buffer.byteLength(handOver.payload),
+    otherBytes: MESSAGE_OVERHEAD_BYTES,
+    isShared: false,
+  };
+}
+
+function messageOf(services: QueueContext, planned: Planned, last: LastBody): OutgoingMessage {
+  const { handOver: one, isDirect } = planned;
+  const direct = planned.message ?? (isDirect ? plan(services, one, last)?.message : undefined);
+  return direct ?? queued(services, one);
 }
 
 function queued({ events }: AwsContext, one: HandOver): OutgoingMessage {
@@ -118,7 +135,7 @@ function queued({ events }: AwsContext, one: HandOver): OutgoingMessage {
 }
 
 async function store(
-  services: AwsContext,
+  services: QueueContext,
   planned: readonly Planned[],
   { deliveries = [], append = [] }: HandOverOptions,
 ): Promise<void> {
@@ -129,24 +146,28 @@ async function store(
       await broker.settle({ tokens: deliveries, settlement: { kind: 'ack' }, durable: true });
     return;
   }
-  const sends = planned.map(({ message }) => message);
-  const replace = (messages: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
-    broker.send(messages, { ...WORKER_MOVE, acks: deliveries, append });
-  const isMove = deliveries.length > 0;
-  const outcomes = await (isMove
-    ? replace(sends)
-    : broker.send(sends, { form: 'send', append, together: true }));
+  function* build(part: readonly Planned[]): Steps<readonly OutgoingMessage[]> {
+    const messages: OutgoingMessage[] = [];
+    const last: LastBody = {};
+    for (const one of part) if (messages.push(messageOf(services, one, last)) % TARGETS_PER_STEP === 0) yield;
+    return messages;
+  }
+  const send = (copies: readonly Planned[], options: SendOptions): Promise<readonly SendOutcome[]> =>
+    storeFanOut(services, broker, { copies, build, options });
+  const move = deliveries.length > 0 ? { ...WORKER_MOVE, acks: deliveries, append } : undefined;
+  const outcomes = await send(planned, move ?? { form: 'send', append, together: true });
   if (outcomes.every(({ ok }) => ok)) return;
   // A queue that refuses its message, for example because it has just been deleted, is treated like any failing target.
-  // A move is refused as a whole and keeps its deliveries, so all its payloads take the way through the delivery queue.
-  const refused: OutgoingMessage[] = [];
-  for (const [i, { message, direct }] of planned.entries()) {
+  // A move that is refused as a whole keeps its deliveries, so all its payloads take the way through the delivery queue.
+  const refused: Planned[] = [];
+  for (const [i, { handOver: one, isDirect }] of planned.entries()) {
     const outcome = outcomes[i];
     if (outcome?.ok !== false) continue;
     if (isTransient(outcome.error)) throw outcome.error;
-    if (direct !== undefined && !hasDeliveryQueue(broker, direct.queue))
-      await ensureDeliveryQueue(broker, direct.queue);
-    refused.push(direct === undefined ? message : queued(services, direct));
+    if (isDirect && !hasDeliveryQueue(broker, one.queue)) await ensureDeliveryQueue(broker, one.queue);
+    refused.push(planOf(one, undefined));
   }
-  requireStored(await (isMove ? replace(refused) : broker.send(refused, { form: 'send' })));
+  // Otherwise the other payloads are stored, so a quota must not refuse these.
+  const isRefusedAsWhole = move !== undefined && refused.length === planned.length;
+  requireStored(await send(refused, isRefusedAsWhole ? move : { form: 'checked-send' }));
 }

@@ -13,3 +13,11 @@ export const WORKER_MOVE = { form: 'move', allOrNothing: true, onlyAsLeader: tru
 export function requireStored(outcomes: readonly SendOutcome[]): void {
   for (const outcome of outcomes) if (!outcome.ok) throw outcome.error;
 }
+
+/**
+ * Throws the refusal of a move of all or nothing. If any copy is stored, the move has taken place: it was a fan-out in parts, and the other
+ * copies were for queues that were deleted after its admission.
+ */
+export function requireMoved(outcomes: readonly SendOutcome[]): void {
+  if (!outcomes.some(({ ok }) => ok)) requireStored(outcomes);
+}

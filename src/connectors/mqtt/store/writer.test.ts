@@ -14,7 +14,7 @@ it('fails only the write of a batch whose lease has ended, and keeps the order o
   const [ended, held] = await take('source');
   await broker.settle({ tokens: [ended!], settlement: { kind: 'nack', cause: 'failed', to: 'origin' } });
 
-  const writer = new Writer(broker, undefined as never, () => undefined);
+  const writer = new Writer(undefined as never, broker, undefined as never, () => undefined);
   const outcomes = await Promise.allSettled([
     writer.store([message('target', 'first')]),
     writer.store([message('target', 'ended')], [ended!]),

@@ -4,11 +4,12 @@ import { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { LeaseToken, SendOutcome } from '../../../core/queue-types.ts';
 import type { SendOptions } from '../../../core/send-types.ts';
+import { sendInParts } from '../../kit/fan-out/fan-out.ts';
+import type { FanOutContext } from '../../kit/fan-out/part-writer.ts';
+import { ENTRY_MAX } from '../../kit/fan-out/parts.ts';
 import { STATE_CHANNEL } from '../topics/names.ts';
 import { type StateMap, deleteState } from './state-map.ts';
 
-/** Of one send. The core takes 10,000 messages and 256 MiB, and counts shared content for every copy. */
-const BATCH = { messagesMax: 10_000, bytesMax: 128 * 1024 * 1024 };
 /** Writes are joined up to this size, with shared content counted once, so that a batch stays a small part of the write backlog. */
 const JOINED_BYTES_MAX = 4 * 1024 * 1024;
 
@@ -48,6 +49,7 @@ function bytesOf({ body, origin }: OutgoingMessage): number {
  * messages at once, so it would overtake one that waits for the disk.
  */
 export class Writer {
+  readonly #context: FanOutContext;
   readonly #broker: Broker;
   readonly #state: StateMap;
   readonly onRefusedCopy: (error: BrokerError) => void;
@@ -57,7 +59,13 @@ export class Writer {
   readonly #refused = new Set<OutgoingMessage>();
   #isRunning = false;
 
-  constructor(broker: Broker, state: StateMap, onRefusedCopy: (error: BrokerError) => void) {
+  constructor(
+    context: FanOutContext,
+    broker: Broker,
+    state: StateMap,
+    onRefusedCopy: (error: BrokerError) => void,
+  ) {
+    this.#context = context;
     this.#broker = broker;
     this.#state = state;
     this.onRefusedCopy = onRefusedCopy;
@@ -126,7 +134,7 @@ export class Writer {
       joinedBytes += contents[0]?.body.length ?? 0;
       if (
         count > 0 &&
-        (messages > BATCH.messagesMax || bytes > BATCH.bytesMax || joinedBytes > JOINED_BYTES_MAX)
+        (messages > ENTRY_MAX.copies || bytes > ENTRY_MAX.bytes || joinedBytes > JOINED_BYTES_MAX)
       )
         return waiting.splice(0, count);
       count++;
@@ -150,19 +158,11 @@ export class Writer {
     if (messages.length + appends.length === 0) return;
     const broker = this.#broker;
     const form = writes.every(freesSpace) ? 'shared-move' : 'shared-send';
-    let from = 0;
-    do {
-      const sends = partOf(messages, from);
-      from += sends.length;
-      const isLast = from === messages.length;
-      const append = isLast ? appends.filter(({ channel }) => broker.logStats(channel) !== undefined) : [];
-      // Events alone go to the partition of their log, which another node may lead.
-      const options: SendOptions =
-        sends.length + acks.length === 0
-          ? { form: 'checked-send', append }
-          : { form, acks: isLast ? acks : [], append };
-      this.#check(sends, await broker.send(sends, options));
-    } while (from < messages.length);
+    const append = appends.filter(({ channel }) => broker.logStats(channel) !== undefined);
+    // Events alone go to the partition of their log, which another node may lead.
+    const options: SendOptions =
+      messages.length + acks.length === 0 ? { form: 'checked-send', append } : { form, acks, append };
+    this.#check(messages, await sendInParts(this.#context, broker, messages, options));
   }
 
   #check(messages: readonly OutgoingMessage[], outcomes: readonly SendOutcome[]): void {
@@ -179,15 +179,4 @@ export class Writer {
     }
     if (failure !== undefined) throw failure;
   }
-}
-
-/** The messages from an index on that one send takes. */
-function partOf(messages: readonly OutgoingMessage[], from: number): readonly OutgoingMessage[] {
-  const end = Math.min(messages.length, from + BATCH.messagesMax);
-  let to = from;
-  for (let bytes = 0; to < end; to++) {
-    bytes += bytesOf(messages[to] as OutgoingMessage);
-    if (bytes > BATCH.bytesMax && to > from) break;
-  }
-  return to - from === messages.length ? messages : messages.slice(from, to);
 }

@@ -11,10 +11,10 @@ import { ServiceBusError } from '../errors.ts';
 import { deadLetteredFor } from '../messages/dead-letters.ts';
 import { ServiceBusMessage } from '../messages/message.ts';
 import { checkSend } from './checks.ts';
-import { deadLetterTo, inBatches, type Sending } from './outgoing.ts';
-import { sendAll } from './publisher.ts';
+import { deadLetterTo, type Sending } from './outgoing.ts';
+import { sendInParts } from '../../kit/fan-out/fan-out.ts';
 import type { Router } from './router.ts';
-import { WORKER_MOVE, requireStored } from '../../kit/delivery/move.ts';
+import { WORKER_MOVE, requireMoved } from '../../kit/delivery/move.ts';
 import { MOVE_COPIES_MAX, type Moved } from '../../kit/delivery/queue-move.ts';
 
 const HOPS_MAX = 4;
@@ -169,10 +169,8 @@ export class Forwarder {
       attempt,
       report,
     }));
-    const batches = inBatches(steps.flatMap(({ sends }) => sends));
-    if (batches.length > 1)
-      await Promise.all(batches.slice(0, -1).map((batch) => sendAll(context.ownBroker, batch)));
-    requireStored(await context.ownBroker.send(batches.at(-1) ?? [], { ...WORKER_MOVE, acks }));
+    const sends = steps.flatMap((step) => step.sends);
+    requireMoved(await sendInParts(context, context.ownBroker, sends, { ...WORKER_MOVE, acks }));
     for (const { target } of steps) if (target !== undefined) onSent(target, 1);
   }
 }

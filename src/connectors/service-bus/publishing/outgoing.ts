@@ -64,23 +64,3 @@ export function deadLetterTo(
 ): OutgoingMessage {
   return { channel, ...message.content, clientId, note, provenance: asSideCopy(provenance) };
 }
-
-/** The limits of one journal entry, which are well below the core's. */
-export const ENTRY_MESSAGES_MAX = 5_000;
-const ENTRY_BYTES_MAX = 128 * 2 ** 20;
-
-/** Splits the copies of a large fan-out into batches that the core accepts. There is always at least one. */
-export function inBatches(sends: readonly OutgoingMessage[]): readonly (readonly OutgoingMessage[])[] {
-  const batches: (readonly OutgoingMessage[])[] = [];
-  let start = 0;
-  let bytes = 0;
-  for (const [i, { body, origin }] of sends.entries()) {
-    const size = body.length + (origin?.bytes.length ?? 0);
-    if (i > start && (i - start === ENTRY_MESSAGES_MAX || bytes + size > ENTRY_BYTES_MAX)) {
-      batches.push(sends.slice(start, i));
-      [start, bytes] = [i, 0];
-    }
-    bytes += size;
-  }
-  return start === 0 ? [sends] : [...batches, sends.slice(start)];
-}

@@ -6,6 +6,7 @@ import type { Commit } from '../../../core/commit-types.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { SendResult } from '../../../core/queue-types.ts';
 import type { ProtocolClient } from '../../kit/access/clients.ts';
+import { ENTRY_MAX, fitInOneEntry } from '../../kit/fan-out/parts.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import type { ServiceBusConfig } from '../config.ts';
 import { findEntity, requireEntity, type Entity } from '../entities/entity.ts';
@@ -15,9 +16,10 @@ import { EntitySizes } from '../strict/entity-sizes.ts';
 import { isDiverted } from '../strict/send-via.ts';
 import { contentOf } from '../tracing/view.ts';
 import { checkMessages, checkSend } from './checks.ts';
-import { ENTRY_MESSAGES_MAX, inBatches, outgoingTo } from './outgoing.ts';
+import { outgoingTo, type Sending } from './outgoing.ts';
 import type { Routed, Router } from './router.ts';
 import { SingleSends } from './single-sends.ts';
+import { ROUTED_COPIES_MAX, storeWide, type Sent } from './wide-send.ts';
 
 /** The admin API's clients report no refusals. */
 type Sender = Client & Partial<Pick<ProtocolClient, 'reportRefused'>>;
@@ -35,18 +37,10 @@ export interface Prepared extends SendOptions {
   readonly divertedTo?: Entity | undefined;
 }
 
-export interface Sent {
-  /** 0 for a message that a topic has copied at once, which nobody can ask for by its number. */
-  readonly sequence: number;
-  /** It was dropped, and `sequence` is its original's. */
-  readonly duplicate?: boolean;
-}
-
-/** How sends become journal entries. */
+/** How sends become a journal entry. */
 interface Entries {
-  /** For a send to one entity: about this many copies are in memory at a time. */
-  readonly copiesMax?: number;
-  readonly split: (sends: readonly OutgoingMessage[]) => readonly (readonly OutgoingMessage[])[];
+  /** For a send to one entity: it is stored in parts if it does not fit in one entry. */
+  readonly maySplit: boolean;
   readonly write: (broker: Broker, sends: readonly OutgoingMessage[]) => Promise<readonly SendResult[]>;
 }
 
@@ -57,22 +51,24 @@ interface Job {
   readonly hasPaused: boolean;
 }
 
+/** A send that later ones can no longer overtake. */
 interface Begun {
-  /** The results of the first messages, if they have been stored already. */
-  readonly earlier?: readonly Sent[];
-  readonly routed: readonly Routed[];
-  readonly writes: readonly Promise<readonly Sent[]>[];
+  readonly sent: Promise<readonly (readonly Sent[])[]>;
 }
 
-/** Runs sends in slices. One that has paused is not overtaken by a later send to the same topic. */
-class TopicOrder {
-  /** For each topic with a paused send, the end of its last send. */
+/** Runs sends in slices. One that has paused is not overtaken by a later send to the same entity. */
+class SendOrder {
+  /** For each entity with a paused send, the end of its last send. */
   readonly #last = new Map<string, Promise<unknown>>();
 
+  isPaused({ key }: Entity): boolean {
+    return this.#last.has(key);
+  }
+
   /** Returns a promise only if the send had to wait. */
-  run<T>(topics: readonly string[], send: (slice: Slice) => T | Promise<T>): T | Promise<T> {
+  run<T>(keys: readonly string[], send: (slice: Slice) => T | Promise<T>): T | Promise<T> {
     const slice = new Slice();
-    const earlier = topics.flatMap((topic) => this.#last.get(topic) ?? []);
+    const earlier = keys.flatMap((key) => this.#last.get(key) ?? []);
     const result =
       earlier.length === 0
         ? send(slice)
@@ -82,10 +78,10 @@ class TopicOrder {
           });
     if (!(result instanceof Promise)) return result;
     const forget = (): void => {
-      for (const topic of topics) if (this.#last.get(topic) === ended) this.#last.delete(topic);
+      for (const key of keys) if (this.#last.get(key) === ended) this.#last.delete(key);
     };
     const ended: Promise<void> = result.then(forget, forget);
-    for (const topic of topics) this.#last.set(topic, ended);
+    for (const key of keys) this.#last.set(key, ended);
     return result;
   }
 }
@@ -95,7 +91,7 @@ export class Publisher {
   readonly #config: ServiceBusConfig;
   readonly #context: ServerContext;
   readonly #router: Router;
-  readonly #order = new TopicOrder();
+  readonly #order = new SendOrder();
   readonly #singles = new SingleSends();
   readonly #sizes: EntitySizes;
   readonly #onSent: (entity: Entity, count: number) => void;
@@ -113,7 +109,7 @@ export class Publisher {
     this.#onSent = onSent;
   }
 
-  /** Resolves when the messages are durable. Only a fan-out that is too large for one journal entry can be stored in part. */
+  /** Resolves when the messages are durable. If they are refused, none is stored. */
   async publish(
     client: Sender,
     given: Entity,
@@ -127,6 +123,7 @@ export class Publisher {
       single &&
       messages.length === 1 &&
       given.kind === 'queue' &&
+      !this.#order.isPaused(given) &&
       prepared.divertedTo === undefined &&
       this.#context.faults?.isActive !== true
     ) {
@@ -142,9 +139,8 @@ export class Publisher {
       }
     }
     const [sent = []] = await this.#store(client, [prepared], {
-      split: inBatches,
+      maySplit: true,
       write: sendAll,
-      copiesMax: ENTRY_MESSAGES_MAX,
     });
     return sent;
   }
@@ -193,7 +189,7 @@ export class Publisher {
     for (const { channel } of [...(rest.cancellations ?? []), ...(rest.sends ?? [])])
       client.require('queue', 'write', channel);
     return this.#store(client, prepared, {
-      split: (sends) => [sends],
+      maySplit: false,
       write: async (broker, sends) => {
         // The core would take a transaction that also settles a message for a move, however much it sends.
         const refusal = this.#context.storageQuotas?.refusalOf(sends);
@@ -203,34 +199,35 @@ export class Publisher {
     });
   }
 
-  /** Routes the messages, and begins to write their entries. */
-  *#begin(prepared: readonly Prepared[], { split, write, copiesMax }: Entries, job: Job): Steps<Begun> {
-    const { clock, ownBroker } = this.#context;
-    const sending = { clientId: job.clientId, now: clock.now() };
+  *#route(prepared: readonly Prepared[], { maySplit }: Entries, sending: Sending): Steps<readonly Routed[]> {
     const routed: Routed[] = [];
     for (const { entity, messages, divertedTo } of prepared) {
       if (routed.length > 0) yield;
       if (divertedTo !== undefined) routed.push(this.#router.divert(divertedTo, entity, messages, sending));
-      else routed.push(yield* this.#router.route(entity, messages, sending, copiesMax));
+      else
+        routed.push(
+          yield* this.#router.route(entity, messages, sending, maySplit ? ROUTED_COPIES_MAX : Infinity),
+        );
     }
-    const isGone = ({ key, id }: Entity): boolean => findEntity(ownBroker.registry, key)?.id !== id;
-    const writes: Promise<readonly Sent[]>[] = [];
-    for (const sends of split(
-      routed.length === 1 && routed[0] ? routed[0].sends : routed.flatMap((one) => one.sends),
-    )) {
-      if (writes.length > 0) yield;
-      const deleted = job.hasPaused ? prepared.find(({ entity }) => isGone(entity)) : undefined;
-      if (deleted !== undefined) throw entityNotFound(deleted.entity.path);
-      const gone = job.hasPaused ? routed.flatMap(({ subscriptions }) => subscriptions.filter(isGone)) : [];
-      const writing =
-        gone.length === 0
-          ? write(job.broker, sends)
-          : writeWithout(gone, sends, (kept) => write(job.broker, kept));
-      // The caller sees a rejection only after the last step.
-      writing.catch(() => undefined);
-      writes.push(writing);
-    }
-    return { routed, writes };
+    return routed;
+  }
+
+  /** Begins to write the one entry of the routed messages. */
+  #write(prepared: readonly Prepared[], routed: readonly Routed[], { write }: Entries, job: Job): Begun {
+    const { registry } = this.#context.ownBroker;
+    const isGone = ({ key, id }: Entity): boolean => findEntity(registry, key)?.id !== id;
+    const sends = routed.length === 1 && routed[0] ? routed[0].sends : routed.flatMap((one) => one.sends);
+    const deleted = job.hasPaused ? prepared.find(({ entity }) => isGone(entity)) : undefined;
+    if (deleted !== undefined) throw entityNotFound(deleted.entity.path);
+    const gone = job.hasPaused ? routed.flatMap(({ subscriptions }) => subscriptions.filter(isGone)) : [];
+    const writing =
+      gone.length === 0
+        ? write(job.broker, sends)
+        : writeWithout(gone, sends, (kept) => write(job.broker, kept));
+    const sent = writing.then((results) => sequencesOf(routed, results));
+    // After a pause, the caller sees a rejection only a few ticks later.
+    sent.catch(() => undefined);
+    return { sent };
   }
 
   #beginInSlices(
@@ -239,21 +236,19 @@ export class Publisher {
     job: Job,
     slice: Slice,
   ): Begun | Promise<Begun> {
-    const first = slice.run(this.#begin(prepared, entries, job));
-    const { entity, messages } = prepared[0] as Prepared;
-    const countOf = ({ routed }: Begun): number => routed[0]?.places.length ?? 0;
-    if (!(first instanceof Promise) && countOf(first) === messages.length) return first;
-    return Promise.resolve(first).then(async (begun) => {
-      const earlier: Sent[] = [];
-      while (earlier.length + countOf(begun) < messages.length) {
-        for (const sent of (await sequencesOf(begun)).flat()) earlier.push(sent);
-        await slice.next();
-        begun = await slice.run(
-          this.#begin([{ entity, messages: messages.slice(earlier.length) }], entries, job),
-        );
-      }
-      return { ...begun, earlier };
-    });
+    const sending = { clientId: job.clientId, now: this.#context.clock.now() };
+    const begin = (routed: readonly Routed[]): Begun | Promise<Begun> => {
+      const { entity, messages } = prepared[0] as Prepared;
+      const first = routed[0] as Routed;
+      if (!entries.maySplit || (first.places.length === messages.length && fitInOneEntry(first.sends)))
+        return this.#write(prepared, routed, entries, job);
+      const send = { broker: job.broker, entity, messages, sending, first };
+      return storeWide(this.#context, this.#router, send, slice).then((sent) => ({
+        sent: Promise.resolve([sent]),
+      }));
+    };
+    const routed = slice.run(this.#route(prepared, entries, sending));
+    return routed instanceof Promise ? routed.then(begin) : begin(routed);
   }
 
   async #store(
@@ -261,22 +256,29 @@ export class Publisher {
     prepared: readonly Prepared[],
     entries: Entries,
   ): Promise<readonly (readonly Sent[])[]> {
-    const { ownBroker, faults } = this.#context;
-    const topics = prepared.filter(({ entity }) => entity.kind === 'topic').map(({ entity }) => entity.key);
+    const { ownBroker, faults, clock } = this.#context;
+    const mayPause = ({ entity, messages }: Prepared): boolean =>
+      entity.kind === 'topic' || messages.length > ENTRY_MAX.copies || this.#order.isPaused(entity);
+    const keys = prepared.filter(mayPause).map(({ entity }) => entity.key);
     this.#singles.flush();
     const store = async (broker: Broker): Promise<readonly (readonly Sent[])[]> => {
       const job = { broker, clientId: client.clientId, hasPaused: false };
       const begun =
-        topics.length === 0
-          ? runAtOnce(this.#begin(prepared, entries, job))
-          : this.#order.run(topics, (slice) => this.#beginInSlices(prepared, entries, job, slice));
+        keys.length === 0
+          ? this.#write(
+              prepared,
+              runAtOnce(this.#route(prepared, entries, { clientId: job.clientId, now: clock.now() })),
+              entries,
+              job,
+            )
+          : this.#order.run(keys, (slice) => this.#beginInSlices(prepared, entries, job, slice));
       job.hasPaused = true;
-      const sent = await sequencesOf(await begun);
+      const sent = await (await begun).sent;
       for (const { entity, messages } of prepared) this.#onSent(entity, messages.length);
       return sent;
     };
     try {
-      if (topics.length === 0 && prepared.every((one) => one.divertedTo === undefined))
+      if (prepared.every(({ entity, divertedTo }) => entity.kind !== 'topic' && divertedTo === undefined))
         return await store(client.broker);
       // A sender has no rights to subscriptions or dead-letter queues, so the client's broker cannot store the copies or apply the faults.
       if (faults?.isActive !== true) return await store(ownBroker);
@@ -291,10 +293,7 @@ export class Publisher {
   }
 }
 
-export async function sendAll(
-  broker: Broker,
-  sends: readonly OutgoingMessage[],
-): Promise<readonly SendResult[]> {
+async function sendAll(broker: Broker, sends: readonly OutgoingMessage[]): Promise<readonly SendResult[]> {
   if (sends.length === 0) return [];
   return (await broker.send(sends, { form: 'send', allOrNothing: true })).map((outcome) => {
     if (!outcome.ok) throw outcome.error;
@@ -318,13 +317,12 @@ async function writeWithout(
   return sends.map((send) => (isKept(send) ? results[next++] : undefined) ?? { sequence: 0 });
 }
 
-async function sequencesOf({ routed, writes, earlier }: Begun): Promise<readonly (readonly Sent[])[]> {
-  const results = ([] as Sent[]).concat(...(await Promise.all(writes)));
+function sequencesOf(routed: readonly Routed[], results: readonly Sent[]): readonly (readonly Sent[])[] {
   let offset = 0;
   return routed.map(({ sends, places }) => {
     const sent = places.map((place) => (place < 0 ? undefined : results[offset + place]) ?? { sequence: 0 });
     offset += sends.length;
-    return earlier === undefined ? sent : [...earlier, ...sent];
+    return sent;
   });
 }
 

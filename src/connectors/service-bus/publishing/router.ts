@@ -1,5 +1,6 @@
 import { type Steps, runAtOnce } from '../../../base/slices.ts';
 import { keptBySender, type OutgoingMessage } from '../../../core/message.ts';
+import { MessageEvents } from '../../../core/ports/observer.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import { subscriptionsOf, type Entity } from '../entities/entity.ts';
 import { deadLetteredFor } from '../messages/dead-letters.ts';
@@ -19,12 +20,20 @@ export interface Routed {
   readonly subscriptions: readonly Entity[];
 }
 
+type RouterContext = Pick<ServerContext, 'ids' | 'clock' | 'ownBroker' | 'events'>;
+
 /** Turns messages for a queue or topic into the core's sends, and reports what a topic does with them. It checks no rights. */
 export class Router {
-  readonly #context: ServerContext;
+  readonly #context: RouterContext;
 
-  constructor(context: ServerContext) {
+  constructor(context: RouterContext) {
     this.#context = context;
+  }
+
+  /** A router that decides the same, and reports nothing. */
+  quiet(): Router {
+    const { ids, clock, ownBroker } = this.#context;
+    return new Router({ ids, clock, ownBroker, events: new MessageEvents() });
   }
 
   /**

@@ -1,5 +1,5 @@
 import { storedShareBytes } from '../../../base/memory/stored-share.ts';
-import type { ChannelName } from '../../channel-name.ts';
+import { isInternalSubscriptionName, type ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
 import { BrokerError } from '../../errors.ts';
 import type { OutgoingMessage } from '../../message.ts';
@@ -153,8 +153,10 @@ export class AdmittedBatch {
   }
 
   /** Whether `hasRoom` can refuse a message for this queue. */
-  checksRoomIn({ settings }: GroupedQueue): boolean {
-    return this.form.room !== 'skip' && isLimited(settings);
+  checksRoomIn({ settings, base }: GroupedQueue): boolean {
+    const { room } = this.form;
+    if (room === 'skip' || !isLimited(settings)) return false;
+    return room !== 'except-routes' || !isInternalSubscriptionName(base.name);
   }
 
   /**

@@ -9,6 +9,7 @@ import type { Admission } from './admission.ts';
 import type { AdmittedBatch } from './admitted-batch.ts';
 import { sizeOf } from './batch-size.ts';
 import { checkReservation, isRestorable } from './early-entries.ts';
+import { routeIsFull } from './fan-out-admission.ts';
 import { ReusedRecord } from './enqueue-record.ts';
 import type { Form } from './forms.ts';
 import type { SendOptions } from '../../send-types.ts';
@@ -256,11 +257,7 @@ export class Enqueuer {
         // Fail the whole send if a route's queue is full, as during an alarm. A topic goes on without an ordinary
         // subscriber's full queue, but must refuse a publish that a route would miss.
         if (refused.kind === 'limit' && isInternalSubscriptionName(message.channel))
-          throw new BrokerError(
-            'unavailable',
-            `A route's backlog has reached its limit: ${refused.message}`,
-            NOT_ADMITTED,
-          );
+          throw routeIsFull(refused);
         outcomes[i] = { ok: false, error: refused };
       }
     }
@@ -322,9 +319,13 @@ function refuseAllForOne(outcomes: SendOutcome[]): void {
 }
 
 /** Whether this is a worker's move whose target queues have all been deleted. The worker then routes the message again. */
-function hasNoTarget(outcomes: readonly SendOutcome[], { onlyAsLeader, append = [] }: SendOptions): boolean {
+function hasNoTarget(
+  outcomes: readonly SendOutcome[],
+  { onlyAsLeader, partOf, append = [] }: SendOptions,
+): boolean {
   return (
     onlyAsLeader === true &&
+    partOf === undefined &&
     append.length === 0 &&
     outcomes.every((one) => !one.ok && one.error.kind === 'not-found')
   );

@@ -31,9 +31,9 @@ interface Exceptions {
   /**
    * A queue at its length limit applies its overflow rule. A queue that drops its oldest messages does so after the arrival,
    * even with `skip`. `lossless`: the new message is refused instead of dropping any. `without-held`: the queue's own held
-   * dead letters do not count.
+   * dead letters do not count. `except-routes`: a route's backlog takes the message beyond its limit.
    */
-  readonly room: 'skip' | 'lossless' | 'without-held';
+  readonly room: 'skip' | 'lossless' | 'without-held' | 'except-routes';
   /**
    * Like `room`, for a queue in another partition, which is asked only after the source has been removed. `on-arrival`:
    * nobody waits for its answer. A full queue then drops or passes on a dead letter. It dead-letters a confirmed send if it
@@ -227,12 +227,23 @@ export const FORM_RULES = {
   },
 } as const satisfies Record<string, Rules>;
 
+const AS_A_WHOLE = 'Its fan-out was admitted as a whole, and must finish.';
+const PART = {
+  alarm: instead('while-room', AS_A_WHOLE),
+  flood: PACED,
+  largeHolder: instead('skip', AS_A_WHOLE),
+  quota: instead('skip', AS_A_WHOLE),
+} as const;
+
 /** What the other `SendOptions` change in a form. */
 export const AMENDMENTS = {
   'create-missing': { missingTarget: instead('create', 'Its protocol creates queues on first use.') },
   'all-or-nothing': { remoteRoom: WHOLE },
   /** A shared batch that has acks. */
   'with-acks': { deletion: 'applies' },
+  /** See `AdmittedFanOut`. A full queue refuses its own copy, which does not refuse the fan-out. */
+  part: { ...PART, room: instead('except-routes', AS_A_WHOLE) },
+  'part-with-room': { ...PART, room: instead('skip', AS_A_WHOLE), remoteRoom: instead('skip', AS_A_WHOLE) },
 } as const satisfies Record<string, Partial<Rules>>;
 
 export type FormName = keyof typeof FORM_RULES;
@@ -263,5 +274,7 @@ export function formOfSend(options: SendOptions): Form {
   let form = FORMS[options.form];
   if (isSharedBatch(options) && options.acks.length > 0) form = amended(form, 'with-acks');
   if (options.createMissing === true) form = amended(form, 'create-missing');
-  return options.allOrNothing === true && !isTransfer(options) ? amended(form, 'all-or-nothing') : form;
+  if (options.allOrNothing === true && !isTransfer(options)) form = amended(form, 'all-or-nothing');
+  const { partOf } = options;
+  return partOf === undefined ? form : amended(form, partOf.hasRoom ? 'part-with-room' : 'part');
 }

@@ -272,7 +272,13 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
   room: {
     ...eachFull<Form['room']>({
       concerns: isSamePartition,
-      expected: { applies: 'declined', skip: 'stored', lossless: 'refused', 'without-held': 'declined' },
+      expected: {
+        applies: 'declined',
+        'except-routes': 'declined',
+        skip: 'stored',
+        lossless: 'refused',
+        'without-held': 'declined',
+      },
     }),
     'a full queue that dead-letters what it refuses': {
       concerns: isSamePartition,
@@ -280,6 +286,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       prepare: fill(TARGET, 1),
       expected: {
         applies: 'passed on',
+        'except-routes': 'passed on',
         skip: 'stored',
         lossless: 'refused',
         'without-held': (way) => (isDeadLetter(way) ? 'passed on' : 'refused'),
@@ -291,6 +298,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       prepare: fill(TARGET, 1),
       expected: {
         applies: 'displaces',
+        'except-routes': 'displaces',
         // The restored event is itself the oldest message.
         skip: ({ formName }) => (formName === 'seek' ? 'dropped' : 'displaces'),
         lossless: 'refused',
@@ -301,7 +309,13 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       ...CONSUMED_AT_ONCE,
       // A window has stored its dead letter before the burst begins.
       concerns: (way, layout) => isSamePartition(way, layout) && way.formName !== 'window-dead-letter',
-      expected: { applies: 'stored', skip: 'stored', lossless: 'refused', 'without-held': 'stored' },
+      expected: {
+        applies: 'stored',
+        'except-routes': 'stored',
+        skip: 'stored',
+        lossless: 'refused',
+        'without-held': 'stored',
+      },
     },
   },
   remoteRoom: {

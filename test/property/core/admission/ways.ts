@@ -4,7 +4,7 @@ import type { ChannelName } from '../../../../src/core/channel-name.ts';
 import { BrokerError } from '../../../../src/core/errors.ts';
 import type { Amendment, FormName } from '../../../../src/core/queue/enqueue/forms.ts';
 import type { DeadLetterSettings, Delivery, SendOutcome } from '../../../../src/core/queue-types.ts';
-import type { SendOptions } from '../../../../src/core/send-types.ts';
+import type { AdmittedFanOut, SendOptions } from '../../../../src/core/send-types.ts';
 import { batchOf } from '../../../support/core/batches.ts';
 import { CUT, named, WORKING } from '../../../support/core/peer-brokers.ts';
 import { createWindow, lease, settle, sharingFormat, WINDOW } from '../../../support/core/windows.ts';
@@ -217,6 +217,7 @@ export const WAYS: Record<FormName, Record<string, Way>> = {
     'a plain send': send({ form: 'send' }),
     'a send that creates its queue': send({ form: 'send', createMissing: true }, 'create-missing'),
     'a send of all or nothing': send({ form: 'send', allOrNothing: true }, WHOLE),
+    'a part of a fan-out': send({ form: 'send', partOf: { hasRoom: false } as AdmittedFanOut }, 'part'),
     'a fan-out': {
       ...AS_SUBSCRIBER,
       begin: direct(({ broker }, content) => broker.append([{ ...content, channel: TOPIC }])),
@@ -242,6 +243,10 @@ export const WAYS: Record<FormName, Record<string, Way>> = {
   'shared-move': { 'a shared move': send({ form: 'shared-move', acks: [] }) },
   move: {
     'a send with acks': moved(WORKER_MOVE, [WHOLE]),
+    'the last part of a move': moved({ ...WORKER_MOVE, partOf: { hasRoom: true } }, [
+      WHOLE,
+      'part-with-room',
+    ]),
     'a fan-out with acks': moved(WORKER_MOVE, [WHOLE], TOPIC),
   },
   due: { 'a move that cannot wait': moved({ ...WORKER_MOVE, form: 'due' }, [WHOLE]) },

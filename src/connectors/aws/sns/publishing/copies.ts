@@ -18,7 +18,7 @@ import {
   reportPublished,
   reportTopicDrop,
 } from './publish-events.ts';
-import { deliveredBytes, queueCopy, signatureFor, type QueueDraft } from './queue-copy.ts';
+import { deliveredPieces, joined, lengthOf, queueCopy, signatureFor, type QueueDraft } from './queue-copy.ts';
 import type { Subscription } from '../subscriptions/subscription.ts';
 import type { Topic } from '../topics/topic-registry.ts';
 import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
@@ -26,9 +26,9 @@ import { topicResource } from '../../shared/access/requirements.ts';
 import { SNS_POINTS } from '../strict-points.ts';
 import { senderRefusal } from '../../sqs/queues/sender-policy.ts';
 import type { PublishContext } from './context.ts';
-import type { QueueContext } from '../../sqs/queues/queue-registry.ts';
+import type { PlannedCopy } from '../../../kit/fan-out/parts.ts';
 
-export const COPIES_PER_STEP = 8;
+const COPIES_PER_STEP = 8;
 
 /** The copy of a message for one subscription. */
 export interface Copy {
@@ -37,25 +37,39 @@ export interface Copy {
   readonly content: Content;
 }
 
-/** A copy before it is built. A `QueueDraft` still needs its checksum; a webhook message is complete. */
-export interface Planned {
-  readonly draft: QueueDraft | OutgoingMessage;
+/** A copy before it is built. */
+export interface Planned extends PlannedCopy {
+  /** `webhook`: it goes to the subscription's delivery queue. */
+  readonly draft: QueueDraft | 'webhook';
   readonly subscription: Subscription;
   readonly content: Content;
 }
 
+/** An estimate of a copy's ids, checksums and tags. */
+const COPY_OVERHEAD_BYTES = 256;
+
 const NOT_LIVE = 'the subscription takes no new messages, because of its replay policy';
 
-export function* buildCopies(
+export function* planCopies(
   services: PublishContext,
   topic: Topic,
   publications: readonly Publication[],
   captured: CapturedCopy[],
-): Steps<readonly Copy[]> {
+): Steps<readonly Planned[]> {
   const planned: Planned[] = [];
   for (const publication of publications)
     yield* addCopies(services, topic, publication, { planned, captured });
-  return yield* written(services, planned);
+  return planned;
+}
+
+export function planOf(draft: Planned['draft'], subscription: Subscription, content: Content): Planned {
+  const isWebhook = draft === 'webhook';
+  const channel = isWebhook ? deliveryChannel(subscription.key) : draft.queue.channel;
+  const bodyBytes = isWebhook ? contentBytes(content).bytes.length : lengthOf(draft.pieces);
+  let otherBytes = COPY_OVERHEAD_BYTES;
+  if (isWebhook || subscription.raw)
+    for (const attribute of content.attributes) otherBytes += attributeSize(attribute);
+  return { draft, subscription, content, channel, bodyBytes, otherBytes, isShared: false };
 }
 
 /** Adds a publication's copies for the subscriptions of its topic. */
@@ -100,7 +114,7 @@ export function* addCopies(
       continue;
     }
     const draft = draftOrDeadLetter(services, subscription, content);
-    if (draft !== undefined) into.push({ draft, subscription, content });
+    if (draft !== undefined) into.push(planOf(draft, subscription, content));
   }
   if (count === 0)
     reportTopicDrop(services, topic.name, messageId, {
@@ -123,30 +137,54 @@ export function plannedFor(
   const captured: CapturedCopy[] = [];
   runAtOnce(addCopies(services, topic, publication, { planned, captured }));
   return [
-    ...planned.map(({ subscription, draft }) => ({
+    ...planned.map(({ subscription, draft, bodyBytes }) => ({
       subscription,
-      queue: isDraft(draft) ? draft.queue.name : undefined,
-      bytes: draft.body.length,
+      queue: draft === 'webhook' ? undefined : draft.queue.name,
+      bytes: bodyBytes,
     })),
     ...captured,
   ];
 }
 
 /** Builds the planned copies. Raw copies of one message share its body, which is hashed only once. */
-export function* written(services: QueueContext, planned: readonly Planned[]): Steps<readonly Copy[]> {
+export function* buildCopies(
+  services: PublishContext,
+  planned: readonly Planned[],
+): Steps<readonly OutgoingMessage[]> {
   let hashed: Buffer | undefined;
   let md5 = '';
-  const copies: Copy[] = [];
+  const messages: OutgoingMessage[] = [];
   for (const { draft, subscription, content } of planned) {
-    if (isDraft(draft) && draft.body !== hashed) md5 = md5Hex((hashed = draft.body));
-    const message = isDraft(draft) ? queueCopy(services, draft, md5) : draft;
-    if (copies.push({ message, subscription, content }) % COPIES_PER_STEP === 0) yield;
+    if (draft === 'webhook') messages.push(webhookCopyFor(services, subscription, content));
+    else {
+      const body = joined(draft.pieces);
+      if (body !== hashed) md5 = md5Hex((hashed = body));
+      messages.push(queueCopy(services, draft, body, md5));
+    }
+    if (messages.length % COPIES_PER_STEP === 0) yield;
   }
-  return copies;
+  return messages;
 }
 
-function isDraft(draft: QueueDraft | OutgoingMessage): draft is QueueDraft {
-  return 'queue' in draft;
+/** Builds all copies in this tick, for a caller that stores them in one journal entry. */
+export function copiesAtOnce(services: PublishContext, planned: readonly Planned[]): readonly Copy[] {
+  return runAtOnce(buildCopies(services, planned)).map((message, i) => {
+    const { subscription, content } = planned[i] as Planned;
+    return { message, subscription, content };
+  });
+}
+
+function webhookCopyFor(
+  services: PublishContext,
+  subscription: Subscription,
+  content: Content,
+): OutgoingMessage {
+  const { key, record } = subscription;
+  const copy = webhookCopy(deliveryChannel(key), services.config, record.topic, content);
+  const provenance = provenanceOf(services, subscription, content);
+  return provenance === undefined
+    ? copy
+    : { ...copy, provenance: { ...provenance, consumer: endpointName(record.endpoint) } };
 }
 
 /** The copy or dead letter to store for a subscription. Undefined if neither has a queue to go to. */
@@ -156,16 +194,18 @@ export function copyOrDeadLetter(
   content: Content,
 ): OutgoingMessage | undefined {
   const draft = draftOrDeadLetter(services, subscription, content);
-  return draft !== undefined && isDraft(draft) ? queueCopy(services, draft, md5Hex(draft.body)) : draft;
+  return draft === 'webhook'
+    ? webhookCopyFor(services, subscription, content)
+    : draft && queueCopy(services, draft);
 }
 
 function draftOrDeadLetter(
   services: PublishContext,
   subscription: Subscription,
   content: Content,
-): QueueDraft | OutgoingMessage | undefined {
+): Planned['draft'] | undefined {
   const draft = draftFor(services, subscription, content);
-  if (!('dropReason' in draft)) return draft;
+  if (draft === 'webhook' || !('dropReason' in draft)) return draft;
   const deadLetter = deadLetterDraft(services, subscription, content, draft.reason);
   if (deadLetter !== undefined) return deadLetter;
   services.counters.fanOutDropped++;
@@ -196,20 +236,14 @@ function draftFor(
   services: PublishContext,
   subscription: Subscription,
   content: Content,
-): QueueDraft | OutgoingMessage | Drop {
-  const { queueName, raw, key, record } = subscription;
+): Planned['draft'] | Drop {
+  const { queueName, raw, record } = subscription;
   if (subscription.captured)
     return {
       dropReason: 'inactive-subscriber',
       reason: recipientProblem(services, record) ?? 'the endpoint takes no messages',
     };
-  if (queueName === undefined) {
-    const copy = webhookCopy(deliveryChannel(key), services.config, record.topic, content);
-    const provenance = provenanceOf(services, subscription, content);
-    return provenance === undefined
-      ? copy
-      : { ...copy, provenance: { ...provenance, consumer: endpointName(record.endpoint) } };
-  }
+  if (queueName === undefined) return 'webhook';
   const queue = services.queues.find(queueName);
   if (queue === undefined)
     return { dropReason: 'target-missing', reason: `the subscribed queue '${queueName}' does not exist` };
@@ -227,12 +261,12 @@ function draftFor(
     if (services.strict.applies(point, topicResource(record.topic), problem))
       return { dropReason: 'undeliverable', reason: reason + services.strict.label(point) };
   }
-  const body = queueBody(services, subscription, content);
-  let bytes = body.length;
+  const pieces = queueBody(services, subscription, content);
+  let bytes = lengthOf(pieces);
   if (raw) for (const attribute of content.attributes) bytes += attributeSize(attribute);
   const plainBody = raw && contentBytes(content).plain;
   return bytes <= queue.messageBytesMax
-    ? { queue, subscription, content, body, plainBody }
+    ? { queue, subscription, content, pieces, plainBody }
     : {
         dropReason: 'undeliverable',
         reason: `its ${bytes} bytes exceed the queue's MaximumMessageSize of ${queue.messageBytesMax}`,
@@ -240,11 +274,15 @@ function draftFor(
 }
 
 /** Queue deliveries are signed only if configured, because signing costs more than everything else. */
-function queueBody(services: PublishContext, subscription: Subscription, content: Content): Buffer {
+function queueBody(
+  services: PublishContext,
+  subscription: Subscription,
+  content: Content,
+): readonly Buffer[] {
   const sign =
     services.config.signQueueDeliveries && !subscription.raw && content.sequenceNumber === undefined;
   const signed = sign ? signatureFor(services, subscription, content) : undefined;
-  return deliveredBytes(services, subscription, content, signed);
+  return deliveredPieces(services, subscription, content, signed);
 }
 
 /** The message for a subscription's dead-letter queue. Undefined if that queue is unset or missing. */
@@ -266,5 +304,5 @@ export function deadLetterDraft(
       attempt: 0,
     });
   const failure = { reason, attempts: 0 };
-  return { queue, subscription, content, body: queueBody(services, subscription, content), failure };
+  return { queue, subscription, content, pieces: queueBody(services, subscription, content), failure };
 }

@@ -12,7 +12,7 @@ import type { Topic } from '../topics/topic-registry.ts';
 import type { Copies } from '../../../kit/portable/writer.ts';
 import type { PublishGrant } from '../../../../core/access/grants.ts';
 import { topicResource } from '../../shared/access/requirements.ts';
-import { addCopies, buildCopies, contentOf, written, type Planned } from './copies.ts';
+import { addCopies, contentOf, copiesAtOnce, planCopies, type Planned } from './copies.ts';
 import { limitedQueues, reachableMessages, storeCopies, storeWithRecords } from './store-copies.ts';
 import type { PublishContext } from './context.ts';
 import type { InjectedFault } from '../../../../core/ports/faults.ts';
@@ -44,8 +44,8 @@ export async function deliver(
   if (call.services.config.signQueueDeliveries) await call.services.signing.ready();
   const slice = new Slice();
   const captured: CapturedCopy[] = [];
-  const building = slice.run(buildCopies(call.services, topic, publications, captured));
-  const copies = building instanceof Promise ? await building : building;
+  const planning = slice.run(planCopies(call.services, topic, publications, captured));
+  const copies = planning instanceof Promise ? await planning : planning;
   if (captured.length > 0) await call.services.signing.ready();
   await storeCopies(call.services, grant, copies, slice);
   for (const copy of captured) captureCopy(call.services, copy);
@@ -57,7 +57,7 @@ export function copiesOf(services: PublishContext, topic: Topic, publication: Pu
   const { published } = services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
   const captured: CapturedCopy[] = [];
-  const copies = runAtOnce(buildCopies(services, topic, [publication], captured));
+  const copies = copiesAtOnce(services, runAtOnce(planCopies(services, topic, [publication], captured)));
   return {
     sends: reachableMessages(services, copies),
     ready: captured.length > 0 ? services.signing.ready() : undefined,
@@ -124,7 +124,7 @@ async function deliverInOrder(
       append.push(archivedEvent(services.config, topic.name, content));
     }
   }
-  const copies = runAtOnce(written(services, planned));
+  const copies = copiesAtOnce(services, planned);
   const sending = storeWithRecords(
     services,
     grant,

@@ -27,8 +27,8 @@ interface SharedParts {
 let shared: SharedParts | undefined;
 const PLAIN_TAIL = Buffer.from('\n}');
 
-/** The `Notification` document in UTF-8, with AWS's field order and layout. Unset fields are omitted. */
-export function notificationBytes(
+/** The `Notification` document in UTF-8, with AWS's field order and layout. Unset fields are omitted. All subscriptions share its large pieces. */
+export function notificationPieces(
   content: Content,
   place: {
     readonly topicArn: string;
@@ -37,18 +37,12 @@ export function notificationBytes(
     /** Undefined for FIFO topics, as on AWS, and when signing is disabled. */
     readonly signed: Signed | undefined;
   },
-): Buffer {
+): readonly Buffer[] {
   const { signed, unsubscribe } = place;
   const own = signed === undefined ? unsubscribe : Buffer.concat([signatureBytes(signed), unsubscribe]);
   if (shared?.content !== content) shared = sharedPartsOf(content, place.topicArn);
   const { head, message, middle, tail } = shared;
-  const out = Buffer.allocUnsafe(head.length + message.length + middle.length + own.length + tail.length);
-  let at = 0;
-  for (const part of [head, message, middle, own, tail]) {
-    out.set(part, at);
-    at += part.length;
-  }
-  return out;
+  return [head, message, middle, own, tail];
 }
 
 function signatureBytes(signed: Signed): Buffer {

@@ -9,7 +9,7 @@ import { md5Hex } from '../../wire/md5.ts';
 import { encodeAttributes } from '../../wire/message-attributes.ts';
 import { encodeOrigin } from '../../wire/origin.ts';
 import { contentBytes } from './content-bytes.ts';
-import { notificationBytes, notificationToSign, unsubscribeField, type Signed } from './notification.ts';
+import { notificationPieces, notificationToSign, unsubscribeField, type Signed } from './notification.ts';
 import { provenanceOf } from './publish-events.ts';
 import type { Content } from './publication.ts';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
@@ -26,10 +26,30 @@ export function deliveredBytes(
   content: Content,
   signed: Signed | undefined,
 ): Buffer {
-  if (subscription.raw) return contentBytes(content).bytes;
+  return joined(deliveredPieces(services, subscription, content, signed));
+}
+
+export function joined(pieces: readonly Buffer[]): Buffer {
+  return pieces.length === 1 ? (pieces[0] as Buffer) : Buffer.concat(pieces);
+}
+
+export function lengthOf(pieces: readonly Buffer[]): number {
+  let length = 0;
+  for (const piece of pieces) length += piece.length;
+  return length;
+}
+
+/** Like `deliveredBytes`, but it copies nothing of the message. */
+export function deliveredPieces(
+  services: AwsContext,
+  subscription: Subscription,
+  content: Content,
+  signed: Signed | undefined,
+): readonly Buffer[] {
+  if (subscription.raw) return [contentBytes(content).bytes];
   const { config } = services;
   const { record } = subscription;
-  return notificationBytes(content, {
+  return notificationPieces(content, {
     topicArn: topicArn(configFor(config, record), record.topic),
     unsubscribe: unsubscribeLink(services, subscription),
     signed,
@@ -97,12 +117,12 @@ function withReplayed(attributes: Content['attributes']): Content['attributes'] 
   return free ? [...attributes, REPLAYED] : attributes;
 }
 
-/** A copy for a queue without its checksum, which is computed later so that copies can share it. */
+/** A copy for a queue, before its body is joined and its checksum is computed. */
 export interface QueueDraft {
   readonly queue: Queue;
   readonly subscription: Subscription;
   readonly content: Content;
-  readonly body: Buffer;
+  readonly pieces: readonly Buffer[];
   /** The body needs no escaping in JSON. Absent if unknown. */
   readonly plainBody?: boolean;
   /** Set for a dead letter. */
@@ -110,8 +130,13 @@ export interface QueueDraft {
 }
 
 /** Builds the message for a queue: its body and its SQS metadata. */
-export function queueCopy(services: QueueContext, draft: QueueDraft, bodyMd5: string): OutgoingMessage {
-  const { queue, subscription, content, body } = draft;
+export function queueCopy(
+  services: QueueContext,
+  draft: QueueDraft,
+  body = joined(draft.pieces),
+  bodyMd5 = md5Hex(body),
+): OutgoingMessage {
+  const { queue, subscription, content } = draft;
   const { raw, record } = subscription;
   // A FIFO topic's group id is dropped for a standard queue.
   const groupId = content.sequenceNumber !== undefined && !queue.fifo ? undefined : content.groupId;

@@ -1,4 +1,4 @@
-import type { Slice } from '../../../../base/slices.ts';
+import type { Slice, Steps } from '../../../../base/slices.ts';
 import type { BrokerView } from '../../../../core/broker-api.ts';
 import { isInternalSubscriptionName, type ChannelName } from '../../../../core/channel-name.ts';
 import { BrokerError } from '../../../../core/errors.ts';
@@ -6,10 +6,11 @@ import { hasLengthLimit, roomIn } from '../../../../core/queue-state.ts';
 import type { OutgoingMessage } from '../../../../core/message.ts';
 import type { SendOutcome } from '../../../../core/queue-types.ts';
 import type { NewMessages } from '../../../../core/send-types.ts';
-import { md5Hex } from '../../wire/md5.ts';
+import { storeFanOut } from '../../../kit/fan-out/fan-out.ts';
+import type { FanOutBroker } from '../../../kit/fan-out/part-writer.ts';
 import { queueCopy } from './queue-copy.ts';
 import type { PublishGrant } from '../../../../core/access/grants.ts';
-import { COPIES_PER_STEP, deadLetterDraft, type Copy } from './copies.ts';
+import { buildCopies, deadLetterDraft, planOf, type Copy, type Planned } from './copies.ts';
 import type { PublishContext } from './context.ts';
 import { reportCopyDrop } from './publish-events.ts';
 import type { Subscription } from '../subscriptions/subscription.ts';
@@ -17,32 +18,23 @@ import { queueChannel } from '../../shared/names.ts';
 import { canReach } from '../../shared/reach.ts';
 import { isTransient } from '../../shared/errors.ts';
 
-/** Limits on the copies in one journal entry. A larger fan-out is split into several entries. */
-const ENTRY_COPIES_MAX = 10_000;
-const ENTRY_BYTES_MAX = 64 * 1024 * 1024;
 const TOGETHER = { form: 'send', together: true } as const;
+/** Dead letters take the place of copies that were admitted. A quota must not refuse a publish whose other copies are stored. */
+const IN_THEIR_PLACE = { form: 'checked-send' } as const;
 const QUEUE_GONE = 'the subscribed queue has been deleted';
 
 export async function storeCopies(
   services: PublishContext,
   grant: PublishGrant,
-  copies: readonly Copy[],
+  copies: readonly Planned[],
   slice: Slice,
 ): Promise<void> {
-  for (let from = 0; from < copies.length;) {
-    if (copies.length > COPIES_PER_STEP && slice.isSpent()) await slice.next();
-    let bytes = 0;
-    let to = from;
-    while (to < copies.length && to - from < ENTRY_COPIES_MAX) {
-      bytes += copies[to]?.message.body.length ?? 0;
-      if (bytes > ENTRY_BYTES_MAX && to > from) break;
-      to++;
-    }
-    const part = copies.slice(from, to);
-    const messages = part.map(({ message }) => message);
-    await handleRefused(services, grant, part, await grant.send(messages, TOGETHER));
-    from = to;
-  }
+  const fanOut = {
+    copies,
+    build: (part: readonly Planned[]) => buildCopies(services, part),
+    options: TOGETHER,
+  };
+  await handleRefused(services, grant, copies, await storeFanOut(services, grant, fanOut, slice));
 }
 
 /**
@@ -52,7 +44,7 @@ export async function storeCopies(
  */
 export async function storeWithRecords(
   services: PublishContext,
-  grant: Pick<PublishGrant, 'send'>,
+  grant: FanOutBroker,
   { records, copies }: { readonly records: readonly OutgoingMessage[]; readonly copies: readonly Copy[] },
   options: NewMessages,
 ): Promise<readonly SendOutcome[]> {
@@ -140,26 +132,32 @@ export function reachableMessages(services: PublishContext, copies: readonly Cop
 /** Dead-letters copies that a queue rejected, e.g. after its deletion. Throws on broker-wide failures, and the publisher then tries again. */
 async function handleRefused(
   services: PublishContext,
-  grant: Pick<PublishGrant, 'send'>,
-  copies: readonly Copy[],
+  grant: FanOutBroker,
+  copies: readonly Omit<Copy, 'message'>[],
   outcomes: readonly SendOutcome[],
 ): Promise<void> {
-  const deadLetters: OutgoingMessage[] = [];
+  const deadLetters: Planned[] = [];
   for (let i = 0; i < copies.length; i++) {
     const outcome = outcomes[i];
     const copy = copies[i];
     if (copy === undefined || outcome?.ok !== false) continue;
     if (isTransient(outcome.error)) throw outcome.error;
-    const deadLetter = deadLetterOf(services, copy, outcome.error.message);
-    if (deadLetter === undefined) countRefused(services, outcome.error);
-    else deadLetters.push(deadLetter);
+    const { subscription, content } = copy;
+    const draft = deadLetterDraft(services, subscription, content, outcome.error.message);
+    if (draft === undefined) countRefused(services, outcome.error);
+    else deadLetters.push(planOf(draft, subscription, content));
   }
-  if (deadLetters.length > 0) dropRefused(services, await grant.send(deadLetters, { form: 'send' }));
+  if (deadLetters.length === 0) return;
+  const build = (part: readonly Planned[]): Steps<readonly OutgoingMessage[]> => buildCopies(services, part);
+  dropRefused(
+    services,
+    await storeFanOut(services, grant, { copies: deadLetters, build, options: IN_THEIR_PLACE }),
+  );
 }
 
 function deadLetterOf(services: PublishContext, copy: Copy, reason: string): OutgoingMessage | undefined {
   const draft = deadLetterDraft(services, copy.subscription, copy.content, reason);
-  return draft && queueCopy(services, draft, md5Hex(draft.body));
+  return draft && queueCopy(services, draft);
 }
 
 function dropRefused(services: PublishContext, outcomes: readonly SendOutcome[]): void {

@@ -16,7 +16,6 @@ import type { DeliveryPolicy } from '../subscriptions/delivery-policy.ts';
 import { deliveredBytes, queueCopy, signatureFor } from '../publishing/queue-copy.ts';
 import type { Subscription, SubscriptionRecord } from '../subscriptions/subscription.ts';
 import { LAMBDA } from '../../functions/function-arn.ts';
-import { md5Hex } from '../../wire/md5.ts';
 import { DELIVERY_QUEUE } from './delivery-queue.ts';
 import { attributeHeaders, postHeaders } from './headers.ts';
 import { WebhookSender } from './webhook-sender.ts';
@@ -249,11 +248,13 @@ class SubscriptionQueue implements WebhookQueue {
     const body = this.#bodyOf(delivery);
     if (queue === undefined || content === undefined || body === undefined) return undefined;
     const failure = { reason, attempts: delivery.receiveCount };
-    return queueCopy(
-      this.#services,
-      { queue, subscription: this.subscription, content, body, failure },
-      md5Hex(body),
-    );
+    return queueCopy(this.#services, {
+      queue,
+      subscription: this.subscription,
+      content,
+      pieces: [body],
+      failure,
+    });
   }
 
   #bodyOf(delivery: Delivery): Buffer | undefined {

@@ -1,13 +1,17 @@
 import { reportDroppedByTopic } from '../../messages/message-events.ts';
 import { outgoingMessages, type PublishBatch } from '../../messages/message-mapping.ts';
 import { PackedPublish } from '../../messages/packed-publish.ts';
-import type { TopicInfo } from '../../registry/records.ts';
-import { topicChannel } from '../../names/resource-names.ts';
+import type { SubscriptionInfo, TopicInfo } from '../../registry/records.ts';
+import { subscriptionChannel, topicChannel } from '../../names/resource-names.ts';
 import type { GcpServices } from '../../services.ts';
 import { checkPublishStrictly } from '../../strict/request-rules.ts';
 import { encodePublishResponse, type PublishedMessage, type PublishRequestView } from '../../wire/publish.ts';
 import { checkRequest, hasPublishSteps } from '../publish-checks.ts';
-import { Slice } from '../../../../base/slices.ts';
+import { mapInSteps, runInSlices, type Steps } from '../../../../base/slices.ts';
+import type { ChannelName } from '../../../../core/channel-name.ts';
+import { appendFanOut } from '../../../kit/fan-out/fan-out.ts';
+import { decodeMessageFields } from '../../wire/message-fields.ts';
+import { compileFilter } from '../../messages/filter.ts';
 import type { OutgoingMessage } from '../../../../core/message.ts';
 
 /** A batch that makes more copies is stored in parts, because writing one entry holds up all other clients. */
@@ -75,7 +79,7 @@ function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): P
   );
   const size = messagesPerEntry(services, topic);
   const store = (): Promise<unknown> =>
-    events.length <= size ? broker.append(events) : appendInParts(services, events, size);
+    events.length <= size ? broker.append(events) : appendInParts(services, topic, events);
   if (faults?.isActive !== true) return store();
   const subjects = batch.messageIds.map(
     (messageId) => ({ resource: batch.channel, messageId, resourceKind: 'log' }) as const,
@@ -84,15 +88,32 @@ function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): P
 }
 
 async function appendInParts(
-  { broker }: GcpServices,
+  services: GcpServices,
+  topic: TopicInfo,
   events: readonly OutgoingMessage[],
-  size: number,
 ): Promise<void> {
-  const slice = new Slice();
-  for (let at = 0; at < events.length; at += size) {
-    await slice.next();
-    await broker.append(events.slice(at, at + size));
+  const unreached = await runInSlices(unreachedBy(events, services.catalog.subscriptionsOf(topic.id)));
+  const subscribers = { eventsPerEntry: messagesPerEntry(services, topic), unreached };
+  await appendFanOut(services, services.broker, events, subscribers);
+}
+
+/** The queues of the subscriptions whose filters take none of the messages. */
+function* unreachedBy(
+  events: readonly OutgoingMessage[],
+  subscriptions: Iterable<SubscriptionInfo>,
+): Steps<ChannelName[]> {
+  const unreached: ChannelName[] = [];
+  let all: readonly ReadonlyMap<string, string>[] | undefined;
+  for (const { id, resource } of [...subscriptions]) {
+    if (resource.filter === '') continue;
+    all ??= yield* mapInSteps(
+      events,
+      (event) => decodeMessageFields(event.origin?.bytes ?? new Uint8Array()).attributes,
+    );
+    if (!all.some(compileFilter(resource.filter))) unreached.push(subscriptionChannel(id));
+    yield;
   }
+  return unreached;
 }
 
 /** Publishes through the schema and transform steps. A message that they drop still gets an id. */

@@ -2,7 +2,7 @@ import { as, of } from '../../../../transport/amqp10/types/value.ts';
 import { reportRefused } from '../../links/sender.ts';
 import { ServiceBusMessage } from '../../messages/message.ts';
 import { checkMessageStrictly } from '../../strict/message-rules.ts';
-import type { Sent } from '../../publishing/publisher.ts';
+import type { Sent } from '../../publishing/wide-send.ts';
 import { Arguments, type ManagementContext, type ManagementOperation } from '../request.ts';
 import { sentOf, type Pause } from '../../../kit/quotas/quota.ts';
 

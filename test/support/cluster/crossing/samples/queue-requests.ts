@@ -77,6 +77,7 @@ export const QUEUE_REQUESTS: SampleList = [
         mayDrop: [channel],
         call: CALL,
         early: true,
+        partOf: { hasRoom: true },
         onlyAsLeader: true,
       },
       beside: {
