@@ -347,7 +347,7 @@ export class Serving {
     const { config, ids, log } = this.#parts;
     return this.#routes.start({
       ...this.#serves(),
-      bodies: this.memory.requests,
+      memory: this.memory,
       leads,
       // Only the controller's leader knows the subscribers behind a bridged exchange.
       needsController: (kind) => {

@@ -245,7 +245,7 @@ export const AMQP_LIMITS = {
   /** Publishes of one read are handed over in batches of at most this many messages and body bytes. */
   batchMessages: 5_000,
   batchBytes: 8 * 1024 * 1024,
-  /** A publish that reaches more queues than this, or comes to more bytes over all of them, is handed over in several batches. */
+  /** A publish that reaches more queues than this, or comes to more bytes over all of them, is stored as a fan-out of its own. */
   widePublish: 5_000,
   widePublishBytes: 128 * 1024 * 1024,
   /** Messages of one transaction, and body bytes in all transactions of one connection. */

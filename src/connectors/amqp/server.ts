@@ -182,6 +182,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       version,
       tls,
       bodies: context.bodies,
+      fanOuts: context,
       browserOrigins: context.browserOrigins,
       ownPorts: context.ownPorts,
       config,

@@ -100,6 +100,7 @@ class NativeServer implements ProtocolServer<Endpoints> {
       clients,
       identity,
       certificates: tls?.credentials.authority !== undefined && tls.certificateIdentity,
+      memory: this.#context.memory,
       clock,
       ids,
       log,

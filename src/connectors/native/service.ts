@@ -8,6 +8,7 @@ import type { ServerStreamCall } from '../../transport/grpc/service-calls.ts';
 import type { Identity } from '../kit/access/identity.ts';
 import type { Clock } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { Log } from '../../base/log.ts';
 import type { ChannelLists } from './channels/channel-lists.ts';
 import type { Sessions } from './sessions.ts';
@@ -66,6 +67,7 @@ export interface NativeService {
   readonly identity: Identity;
   /** Whether client certificates identify clients. */
   readonly certificates: boolean;
+  readonly memory: MemoryAccount;
   readonly clock: Clock;
   readonly ids: IdSource;
   readonly log: Log;

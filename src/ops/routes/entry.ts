@@ -1,16 +1,15 @@
 import type { Copies } from '../../connectors/kit/portable/writer.ts';
-import type { Broker } from '../../core/broker-api.ts';
+import { followedBy, sendInParts, storeFanOut } from '../../connectors/kit/fan-out/fan-out.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
 import type { SendOutcome } from '../../core/queue-types.ts';
 import type { RouteBatch } from './endpoints.ts';
+import type { RouteParts } from './parts.ts';
 import type { Step } from './planner.ts';
-import { requireStored } from '../../connectors/kit/delivery/move.ts';
+import { requireMoved } from '../../connectors/kit/delivery/move.ts';
 
 /** An entry takes no further message once it has this much. */
 const FULL = { copies: 2_000, bytes: 16 * 2 ** 20 } as const;
-/** The most that one send takes. Only a single message's fan-out can exceed it. */
-const SEND = { copies: 10_000, bytes: 192 * 2 ** 20 } as const;
 
 const bytesOf = ({ body, origin }: OutgoingMessage): number => body.length + (origin?.bytes.length ?? 0);
 
@@ -26,6 +25,8 @@ export class Entry {
   readonly #copies: Copies[] = [];
   readonly #sends: OutgoingMessage[] = [];
   readonly #appends: OutgoingMessage[] = [];
+  /** The copies of its last message, if they are too large to build at once. */
+  #unbuilt: Copies['unbuilt'];
   #bytes = 0;
   #event: Step['result']['event'] | undefined;
 
@@ -35,6 +36,7 @@ export class Entry {
 
   /** Dead letters have entries of their own, because their queue is created on demand and may never refuse one. */
   takes({ prepared, result }: Step): boolean {
+    if (this.#unbuilt !== undefined) return false;
     if (this.#sends.length + this.#appends.length >= FULL.copies || this.#bytes >= FULL.bytes) return false;
     return prepared === undefined || (this.#event ?? result.event) === result.event;
   }
@@ -46,43 +48,37 @@ export class Entry {
     if (copies === undefined) return;
     this.#event = step.result.event;
     this.#copies.push(copies);
+    this.#unbuilt = copies.unbuilt;
     if (copies.sends !== undefined) this.#collect(copies.sends, this.#sends);
     if (copies.appends !== undefined) this.#collect(copies.appends, this.#appends);
   }
 
   async store(
-    broker: Broker,
+    parts: Pick<RouteParts, 'broker' | 'memory' | 'clock'>,
     batch: RouteBatch,
     { toleratesRefusals, mayDrop }: Tolerance,
   ): Promise<readonly SendOutcome[]> {
     await Promise.all(this.#copies.flatMap(({ ready }) => ready ?? []));
     const createMissing = this.hasDeadLetters;
     const allOrNothing = createMissing || !toleratesRefusals;
-    const checked = (outcomes: readonly SendOutcome[]): readonly SendOutcome[] => {
-      if (allOrNothing) requireStored(outcomes);
-      return outcomes;
-    };
-    const parts = split(this.#sends);
-    const last = parts.pop() ?? [];
-    const outcomes: (readonly SendOutcome[])[] = [];
-    for (const part of parts)
-      outcomes.push(checked(await broker.send(part, { form: 'send', createMissing, allOrNothing })));
     const results = this.steps.map(({ result }) => result);
-    const rest = await batch.finish(results, (source) =>
-      broker
-        .send(last, { ...source, append: this.#appends, createMissing, mayDrop, allOrNothing })
-        .then(checked),
-    );
-    return outcomes.flat().concat(rest);
+    return batch.finish(results, async (source) => {
+      const options = { ...source, append: this.#appends, createMissing, mayDrop, allOrNothing };
+      const outcomes = await (this.#unbuilt === undefined
+        ? sendInParts(parts, parts.broker, this.#sends, options)
+        : storeFanOut(parts, parts.broker, { ...followedBy(this.#sends, this.#unbuilt), options }));
+      if (allOrNothing) requireMoved(outcomes);
+      return outcomes;
+    });
   }
 
   /** Tells the target what `store` has returned. */
   async confirm(outcomes: readonly SendOutcome[]): Promise<void> {
     const pending: Promise<void>[] = [];
     let end = 0;
-    for (const { sends, stored } of this.#copies) {
+    for (const { sends, unbuilt, stored } of this.#copies) {
       const start = end;
-      end += sends?.length ?? 0;
+      end += (sends ?? unbuilt?.copies)?.length ?? 0;
       if (stored !== undefined) pending.push(Promise.resolve(stored(outcomes.slice(start, end))));
     }
     await Promise.all(pending);
@@ -94,18 +90,4 @@ export class Entry {
       this.#bytes += bytesOf(copy);
     }
   }
-}
-
-function split(sends: readonly OutgoingMessage[]): (readonly OutgoingMessage[])[] {
-  const parts: (readonly OutgoingMessage[])[] = [];
-  let start = 0;
-  let bytes = 0;
-  sends.forEach((copy, i) => {
-    bytes += bytesOf(copy);
-    if (i === start || (i - start < SEND.copies && bytes <= SEND.bytes)) return;
-    parts.push(sends.slice(start, i));
-    start = i;
-    bytes = bytesOf(copy);
-  });
-  return [...parts, sends.slice(start)];
 }

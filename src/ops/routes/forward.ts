@@ -54,7 +54,7 @@ export class Forwarder {
       const entry = new Entry();
       try {
         this.#fill(entry, steps);
-        const outcomes = await entry.store(this.#parts.broker, batch, tolerance);
+        const outcomes = await entry.store(this.#parts, batch, tolerance);
         this.#count(steps.splice(0, entry.steps.length));
         await entry.confirm(outcomes);
       } catch (caught) {

@@ -7,15 +7,12 @@ import type { RouteDefinition } from './definition.ts';
 import type { RouteParts } from './parts.ts';
 import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.ts';
 import type { RunningRoutes, Tally } from './running-routes.ts';
-import type { BodyBudget } from '../../base/body-budget.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
 import { ON_CONTROLLER } from '../../core/ports/placement.ts';
 import { ROUTES, ROUTES_DECLARED } from '../services.ts';
 import { repeatIfInterrupted } from '../../connectors/kit/forwarding/repeat.ts';
 
 interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'batchMemory'> {
-  /** The memory for requests, from which batches take theirs. */
-  readonly bodies: BodyBudget;
   /** The resources of the connectors. */
   readonly openResources: () => Promise<ResourceManager>;
 }
@@ -136,7 +133,7 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
       this.#stopped,
     ]);
     const compilePattern = await manager.patterns?.();
-    const batchMemory = new BatchMemory(parts.bodies);
+    const batchMemory = new BatchMemory(parts.memory.requests);
     const all = { ...parts, manager, compilePattern, batchMemory };
     return (this.running = new RunningRoutes(
       all,

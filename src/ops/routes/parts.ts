@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
 import type { Log } from '../../base/log.ts';
+import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
@@ -23,6 +24,8 @@ export interface RouteParts {
   readonly leads: boolean;
   /** Whether a kind's connector runs only on the controller's leader. */
   readonly needsController: (kind: string) => boolean;
+  /** Batches and fan-outs take theirs from its memory for requests. */
+  readonly memory: MemoryAccount;
   readonly batchMemory: BatchMemory;
   readonly events: MessageEvents;
   /** Message time. */

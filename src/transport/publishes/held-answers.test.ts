@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
+import { DeliverySources } from './delivery-sources.ts';
 import { ANSWER_HOLD_MS, HeldAnswers } from './held-answers.ts';
 
 function clientWith(unsettled: number[]) {
   const clock = new ManualClock();
-  const answers = new HeldAnswers();
-  answers.watch({ clock, unsettled: () => unsettled });
+  const answers = new HeldAnswers(new DeliverySources([{ clock, unsettled: () => unsettled }]));
   const released: string[] = [];
   const refuse = (number: number) =>
     answers.hold(number, (mustKeep) => released.push(`${number} ${mustKeep ? 'keeps' : 'removes'}`));

@@ -1,14 +1,8 @@
-import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { realTime, type Timer } from '../../base/clock.ts';
+import type { DeliverySources } from './delivery-sources.ts';
 
 /** A client that settles none of its earlier messages for this long is taken to wait for the answer. */
 export const ANSWER_HOLD_MS = 250;
-
-/** A receiver of one connection. */
-export interface DeliverySource {
-  readonly clock: Clock;
-  /** For each delivery that the client has yet to settle: the number of publishes before it. */
-  unsettled(): readonly number[];
-}
 
 interface Held {
   /** The number of the refused publish. */
@@ -22,16 +16,12 @@ interface Held {
  * without knowing of the refusal, so the broker must keep them.
  */
 export class HeldAnswers {
-  readonly #sources = new Set<DeliverySource>();
+  readonly #sources: DeliverySources;
   #held: Held[] = [];
   #timer: Timer | undefined;
 
-  /** Returns the function that ends the watch. */
-  watch(source: DeliverySource): () => void {
-    this.#sources.add(source);
-    return () => {
-      if (this.#sources.delete(source) && this.#sources.size === 0) this.releaseAll();
-    };
+  constructor(sources: DeliverySources) {
+    this.#sources = sources;
   }
 
   /** Calls `release` when the answer may be sent, which is at once if the client has nothing to settle. */
@@ -49,22 +39,22 @@ export class HeldAnswers {
 
   /** `before` has the last publish that was held at the previous check, and the number of deliveries that were unsettled before it. */
   #check(before: { readonly last: number; readonly unsettled: number } | undefined): void {
-    const unsettled = [...this.#sources].flatMap((source) => source.unsettled());
+    const unsettled = this.#sources.unsettled();
     const countBefore = (number: number): number => unsettled.filter((one) => one < number).length;
     const oldest = unsettled.reduce((a, b) => Math.min(a, b), Infinity);
     this.#release(({ number }) => number <= oldest, true);
     if (before !== undefined && countBefore(before.last) >= before.unsettled)
       this.#release(({ number }) => number <= before.last, false);
-    const [source] = this.#sources;
+    const { clock } = this.#sources;
     this.#timer?.cancel();
     this.#timer = undefined;
-    if (source === undefined || this.#held.length === 0) return;
+    if (clock === undefined || this.#held.length === 0) return;
     // Later refusals must not prolong the wait of the earlier ones.
     const isContinued = before !== undefined && this.#held.some(({ number }) => number <= before.last);
     const last = isContinued ? before.last : this.#held.reduce((a, { number }) => Math.max(a, number), 0);
     const next = { last, unsettled: countBefore(last) };
     // If the broker itself has paused, it first reads what has arrived meanwhile.
-    this.#timer = realTime(source.clock).after(ANSWER_HOLD_MS, () => setImmediate(() => this.#check(next)));
+    this.#timer = realTime(clock).after(ANSWER_HOLD_MS, () => setImmediate(() => this.#check(next)));
   }
 
   #release(isDue: (held: Held) => boolean, mustKeep: boolean): void {

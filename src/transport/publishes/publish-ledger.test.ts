@@ -51,7 +51,7 @@ it('keeps what is acknowledged right behind a copy that can never be stored, alt
   let isBetweenSlices = true;
   const clock = new ManualClock();
   const ledger = new PublishLedger(() => isBetweenSlices);
-  ledger.heldAnswers.watch({ clock, unsettled: () => [0] });
+  ledger.watch({ clock, unsettled: () => [0] });
   const copy = ledger.record(true);
   copy.whenAnswerable('too-large', () => copy.refuse({ cause: 'too-large', isAnswered: true }));
   await nextTurn();

@@ -2,8 +2,10 @@
  * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
+import { DeliverySources, type DeliverySource } from './delivery-sources.ts';
 import { HeldAnswers } from './held-answers.ts';
 import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
+import { RetriedPublishes, type PublishContent } from './retried-publishes.ts';
 
 /**
  * The outcomes that let an original go.
@@ -24,21 +26,18 @@ interface Group {
   open: number;
   /** The number of the last publish up to its end that was refused while a removal waited behind it, or 0. */
   lastRefused: number;
+  /** The same for a publish whose retry is awaited. It concerns only rejections, because `RetriedPublishes` checks the acknowledgements. */
+  lastRetried: number;
   /** The removals that wait for this group and the earlier ones. */
-  readonly waiters: ((lastRefused: number) => void)[];
+  readonly waiters: ((lastRefused: number, lastRetried: number) => void)[];
 }
 
-/** `mustKeep` is what `HeldAnswers` has found out, if the answer has waited there. */
-type OnOutcome = (
-  group: Group,
-  number: number,
-  refusal: Refusal | undefined,
-  mustKeep: boolean | undefined,
-) => void;
+type OnRefused = (group: Group, number: number, refusal: Refusal, publish: RecordedPublish) => void;
 
 /** What a publish needs from its ledger. */
 interface LedgerParts {
-  readonly onOutcome: OnOutcome;
+  readonly onAccepted: (group: Group, number: number, how: Acceptance, publish: RecordedPublish) => void;
+  readonly onRefused: OnRefused;
   readonly holdAnswer: (group: Group, number: number, release: (mustKeep: boolean) => void) => void;
 }
 
@@ -62,6 +61,8 @@ export class RecordedPublish {
   /** Undefined once it has its outcome. */
   #ledger: LedgerParts | undefined;
   #mustKeep: boolean | undefined;
+  #message: unknown;
+  #contentOf: ((message: never) => PublishContent) | undefined;
 
   constructor(number: number, group: Group, expectsAnswer: boolean, ledger: LedgerParts) {
     this.expectsAnswer = expectsAnswer;
@@ -70,12 +71,31 @@ export class RecordedPublish {
     this.#ledger = ledger;
   }
 
-  accept(_how: Acceptance): void {
-    this.#end(undefined);
+  /** What `HeldAnswers` has found out, if the answer has waited there. */
+  get mustKeep(): boolean | undefined {
+    return this.#mustKeep;
+  }
+
+  get isIdentified(): boolean {
+    return this.#contentOf !== undefined;
+  }
+
+  /** Lets the ledger recognize a retry of this publish. Without this call, its refusal keeps the originals for good. */
+  identify<Message>(message: Message, contentOf: (message: Message) => PublishContent): void {
+    this.#message = message;
+    this.#contentOf = contentOf;
+  }
+
+  content(): PublishContent {
+    return this.#contentOf?.(this.#message as never) ?? [];
+  }
+
+  accept(how: Acceptance): void {
+    this.#end()?.onAccepted(this.#group, this.#number, how, this);
   }
 
   refuse(refusal: Refusal): void {
-    this.#end(refusal);
+    this.#end()?.onRefused(this.#group, this.#number, refusal, this);
   }
 
   /**
@@ -93,10 +113,10 @@ export class RecordedPublish {
     });
   }
 
-  #end(refusal: Refusal | undefined): void {
+  #end(): LedgerParts | undefined {
     const ledger = this.#ledger;
     this.#ledger = undefined;
-    ledger?.onOutcome(this.#group, this.#number, refusal, this.#mustKeep);
+    return ledger;
   }
 }
 
@@ -104,8 +124,9 @@ export class RecordedPublish {
 export class PublishLedger {
   /** The number of publishes so far. A delivery keeps this value, because only a later publish can be its copy. */
   count = 0;
-  /** Whatever delivers messages to this client must be watched here. */
-  readonly heldAnswers = new HeldAnswers();
+  readonly #sources = new DeliverySources();
+  readonly #heldAnswers = new HeldAnswers(this.#sources);
+  readonly #retries = new RetriedPublishes(this.#sources);
   readonly #groups: Group[] = [];
   /** The number of the last publish whose refusal also keeps the originals that are acknowledged later. */
   #lastRefused = 0;
@@ -120,11 +141,25 @@ export class PublishLedger {
     this.#isBetweenSlices = isBetweenSlices;
   }
 
+  /** Whatever delivers messages to this client must be watched. Returns the function that ends the watch. */
+  watch(source: DeliverySource): () => void {
+    this.#sources.add(source);
+    return () => {
+      if (this.#sources.delete(source) && this.#sources.size === 0) this.endWaits();
+    };
+  }
+
+  /** For a connection that is about to close: no answer and no acknowledgement waits for what its client does next. */
+  endWaits(): void {
+    this.#heldAnswers.releaseAll();
+    this.#retries.endWaits();
+  }
+
   /** Call it when a publish arrives, before anything can throw or refuse. */
   record(expectsAnswer: boolean): RecordedPublish {
     let group = this.#groups.at(-1);
     if (group === undefined || group.waiters.length > 0) {
-      group = { open: 0, lastRefused: 0, waiters: [] };
+      group = { open: 0, lastRefused: 0, lastRetried: 0, waiters: [] };
       this.#groups.push(group);
     }
     group.open++;
@@ -148,21 +183,36 @@ export class PublishLedger {
     }
   }
 
-  /** True if `checkRemoval` would allow any removal at once. It saves the callback for most acknowledgements. */
-  isClearAfter(publishesBefore: number): boolean {
-    return this.#groups.length === 0 && this.#lastRefused <= publishesBefore;
+  /** Takes the place of `checkRemoval` if it returns true, because the removal may take effect at once. It saves the callback for most. */
+  tryRemoval(removal: Removal, publishesBefore: number): boolean {
+    const isClear =
+      this.#groups.length === 0 &&
+      Math.max(this.#lastRefused, this.#retries.suspectsBefore) <= publishesBefore;
+    if (isClear && removal === 'ack') this.#retries.onAcknowledged();
+    return isClear;
   }
 
   /**
-   * Calls `decide` as soon as all publishes so far have their outcomes, which may be at once. `publishesBefore` is the `count` at the
+   * Calls `decide` when all publishes so far have their outcomes, which may be at once, and no retry of one is awaited. `publishesBefore` is the `count` at the
    * message's delivery. If `mustKeep` is true, the caller requeues the message. A rejection that follows the answer to a refused publish
    * takes effect, because that is how a client gives up on a message.
    */
   checkRemoval(removal: Removal, publishesBefore: number, decide: (mustKeep: boolean) => void): void {
     const known = removal === 'ack' ? this.#lastRefused : this.#lastUnanswered;
+    const publishesBeforeAck = this.count;
+    const check = (lastRefused: number, lastRetried: number): void => {
+      if (Math.max(known, lastRefused) > publishesBefore) decide(true);
+      else if (removal === 'reject') decide(lastRetried > publishesBefore);
+      else if (this.#retries.suspectsBefore > publishesBefore)
+        this.#retries.check({ publishesBefore, publishesBeforeAck, decide });
+      else {
+        this.#retries.onAcknowledged();
+        decide(false);
+      }
+    };
     const group = this.#groups.at(-1);
-    if (group === undefined) decide(known > publishesBefore);
-    else group.waiters.push((lastRefused) => decide(Math.max(known, lastRefused) > publishesBefore));
+    if (group === undefined) check(0, 0);
+    else group.waiters.push(check);
   }
 
   /** Notes a refusal that has no outcome yet, or that of a commit. Call it before the refusal closes anything. */
@@ -178,14 +228,23 @@ export class PublishLedger {
     return this.#lastRefusedByBroker >= Math.max(publishesBefore, 1);
   }
 
-  readonly #onOutcome: OnOutcome = (group, number, refusal, mustKeep) => {
-    if (refusal !== undefined && isBrokersDoing(refusal.cause))
-      this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
-    const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
-    if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
+  readonly #onRefused: OnRefused = (group, number, refusal, publish) => {
+    const { mustKeep } = publish;
+    const isRetryable = isBrokersDoing(refusal.cause);
+    if (isRetryable) this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
+    const effect = refusal.isAnswered ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
+    if (effect === 'left-to-client') this.#close(group, 0);
     else if (effect === 'keeps-until-answered' && mustKeep !== undefined)
       this.#close(group, mustKeep ? number : 0);
-    else {
+    else if (
+      isRetryable &&
+      refusal.isAnswered &&
+      publish.isIdentified &&
+      this.#retries.onRefused(number, () => publish.content())
+    ) {
+      if (group.waiters.length > 0) group.lastRetried = Math.max(group.lastRetried, number);
+      this.#close(group, 0);
+    } else {
       this.#lastRefused = Math.max(this.#lastRefused, number);
       if (!refusal.isAnswered) this.#lastUnanswered = Math.max(this.#lastUnanswered, number);
       this.#close(group, number);
@@ -193,10 +252,19 @@ export class PublishLedger {
   };
 
   readonly #parts: LedgerParts = {
-    onOutcome: this.#onOutcome,
+    onAccepted: (group, number, how, publish) => {
+      const retries = this.#retries;
+      if (how === 'stored' || how === 'unroutable')
+        retries.onAccepted(
+          number,
+          retries.awaitsRetry && publish.isIdentified ? publish.content() : undefined,
+        );
+      this.#close(group, 0);
+    },
+    onRefused: this.#onRefused,
     holdAnswer: (group, number, release) => {
       this.#keepWhatFollows(group, number);
-      this.heldAnswers.hold(number, release);
+      this.#heldAnswers.hold(number, release);
     },
   };
 
@@ -212,7 +280,8 @@ export class PublishLedger {
       }
       const at = this.#groups.indexOf(group);
       for (const { waiters } of at < 0 ? [] : this.#groups.slice(at))
-        for (const [i, wake] of waiters.entries()) waiters[i] = (last) => wake(Math.max(last, refused));
+        for (const [i, wake] of waiters.entries())
+          waiters[i] = (last, retried) => wake(Math.max(last, refused), retried);
     });
   }
 
@@ -222,11 +291,13 @@ export class PublishLedger {
     group.open--;
     for (let first = this.#groups[0]; first?.open === 0; first = this.#groups[0]) {
       this.#groups.shift();
-      const { lastRefused, waiters } = first;
+      const { lastRefused, lastRetried, waiters } = first;
       const next = this.#groups[0];
-      if (next !== undefined && next.waiters.length > 0)
+      if (next !== undefined && next.waiters.length > 0) {
         next.lastRefused = Math.max(next.lastRefused, lastRefused);
-      for (const wake of waiters) wake(lastRefused);
+        next.lastRetried = Math.max(next.lastRetried, lastRetried);
+      }
+      for (const wake of waiters) wake(lastRefused, lastRetried);
     }
   }
 }

@@ -5,7 +5,7 @@ import { InjectedFault } from '../../core/ports/faults.ts';
 /**
  * What a refusal means if the client gets an answer for that one publish. A refusal without such an answer always keeps the original.
  *
- * - `keeps`: the broker is the cause, and a later attempt can succeed. The original is kept even if its acknowledgement follows the answer.
+ * - `keeps`: the broker is the cause, and a later attempt can succeed. The original is kept unless such an attempt is stored.
  * - `keeps-until-answered`: every attempt would fail. A client that has the answer must be able to acknowledge the message and go on.
  * - `left-to-client`: correct programs meet it in normal operation, and keeping originals would repeat many of their messages.
  */

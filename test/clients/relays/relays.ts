@@ -1,4 +1,4 @@
-/* Every client that may acknowledge a message without waiting for its copy's outcome. None of them waits, or handles an error. */
+/* Every client that may acknowledge a message without waiting for its copy's outcome. None of them handles an error, and only `publishAndWait` waits. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Message as AmqpMessage } from 'amqplib';
 import { generate } from 'mqtt-packet';
@@ -29,6 +29,8 @@ export interface RelayClient {
   /** Each delivery, as the function that acknowledges it. */
   readonly inbox: Inbox<() => void>;
   publish(copy: Copy): void;
+  /** For a relay that `getsAnswers`. Resolves with whether the copy was stored. */
+  publishAndWait?(body: Buffer): Promise<boolean>;
   /** Resolves when the broker has read all that was written before. */
   roundTrip(): Promise<unknown>;
 }
@@ -71,6 +73,10 @@ async function openAmqp(
       const options = { persistent: true, ...(isInvalid && { expiration: 'soon' }) };
       channel.publish(isToExchange ? target : '', target, body, options);
     },
+    publishAndWait: (body) =>
+      new Promise((done) =>
+        client.publisher.publish('', target, body, { persistent: true }, (error) => done(error === null)),
+      ),
     roundTrip: () => channel.checkQueue(source),
   };
 }
@@ -101,6 +107,13 @@ async function openAmqp10(
     publish({ body, isInvalid }) {
       if (isInvalid) sender.send(Buffer.of(0xff), undefined, 0);
       else sender.send(encode({ body }, isAnonymous ? { to: address } : {}));
+    },
+    publishAndWait(body) {
+      const sent = sender.send(encode({ body }, isAnonymous ? { to: address } : {}));
+      return new Promise((done) => {
+        for (const event of ['accepted', 'rejected'])
+          sender.on(event, ({ delivery }: EventContext) => delivery === sent && done(event === 'accepted'));
+      });
     },
     async roundTrip() {
       await nextTurn();
@@ -176,6 +189,11 @@ async function openMqtt(
       const topic = isInvalid ? `${target}/#` : target;
       write({ cmd: 'publish', topic, payload: body, qos: 1, messageId: ++count, dup: false, retain: false });
     },
+    publishAndWait: (body) =>
+      client.publishAsync(target, body, { qos: 1 }).then(
+        () => true,
+        () => false,
+      ),
     // The answers to all other packets wait behind the answer to a publish.
     roundTrip() {
       write({ cmd: 'pingreq' });

@@ -64,7 +64,7 @@ export class AmqpChannel implements AckedChannel {
     this.host = host;
     this.ledger = host.connectionLedger ?? new PublishLedger(() => false);
     const unsettled = (): readonly number[] => this.acknowledgements.unsettled();
-    this.#unwatch = this.ledger.heldAnswers.watch({ clock: host.clock, unsettled });
+    this.#unwatch = this.ledger.watch({ clock: host.clock, unsettled });
   }
 
   /**

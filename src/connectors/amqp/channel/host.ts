@@ -25,6 +25,7 @@ import type { Traffic } from '../model/message-counts.ts';
 import type { Queue } from '../model/types.ts';
 import type { QueueLifetimes } from '../topology/queue-lifetimes.ts';
 import type { NodeReports, OpenSender, RemoteUses } from './cluster-ports.ts';
+import type { FanOutContext } from '../../kit/fan-out/part-writer.ts';
 import type { PublishLedger, Removal } from '../../../transport/publishes/publish-ledger.ts';
 import type { Nack } from '../../../core/lease-ends.ts';
 import type { Holder } from '../../../base/memory/holder.ts';
@@ -66,6 +67,7 @@ export interface SessionServices {
   readonly remoteUses: RemoteUses | undefined;
   readonly reports: NodeReports | undefined;
   readonly openSender: OpenSender | undefined;
+  readonly fanOuts: FanOutContext;
 }
 
 /** What a channel needs of its connection. */

@@ -134,7 +134,7 @@ export class Channels {
   async finished(): Promise<void> {
     while (this.#slow.size > 0) await Promise.all(this.#slow.values());
     await this.publishesDone();
-    for (const { channel } of this.#open.values()) channel.ledger.heldAnswers.releaseAll();
+    for (const { channel } of this.#open.values()) channel.ledger.endWaits();
   }
 
   /** Whether a client will never learn what became of a publish on this channel. */

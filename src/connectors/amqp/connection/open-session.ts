@@ -144,7 +144,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   }
 
   remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void {
-    if (ledger.isClearAfter(token.publishesBefore)) this.#settlements.add(token, how);
+    if (ledger.tryRemoval(how, token.publishesBefore)) this.#settlements.add(token, how);
     else this.#removeBehindPublishes(token, how, ledger);
   }
 

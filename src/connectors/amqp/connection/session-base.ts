@@ -22,6 +22,7 @@ export abstract class SessionBase implements SessionServices {
   readonly remoteUses: SessionServices['remoteUses'];
   readonly reports: SessionServices['reports'];
   readonly openSender: SessionServices['openSender'];
+  readonly fanOuts: SessionServices['fanOuts'];
   readonly vhost: Vhost;
   readonly identity: Identity;
   readonly traffic: Traffic;
@@ -46,6 +47,7 @@ export abstract class SessionBase implements SessionServices {
     this.remoteUses = services.remoteUses;
     this.reports = services.reports;
     this.openSender = services.openSender;
+    this.fanOuts = services.fanOuts;
     this.vhost = vhost;
     this.identity = identity;
     this.traffic = services.topology.traffic[isAmqp10 ? 'amqp10' : 'amqp091'];

@@ -4,6 +4,7 @@ import type { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { Delivery, SendOutcome } from '../../../core/queue-types.ts';
 import { MOVE_COPIES_MAX, QueueMove, type Moved } from '../../kit/delivery/queue-move.ts';
+import { sendInParts } from '../../kit/fan-out/fan-out.ts';
 import { channelOf } from '../mapping/queue-channel.ts';
 import type { ConnectionContext } from '../connection/context.ts';
 import { withoutDeletedStreams } from '../tracing/dropped-copies.ts';
@@ -20,7 +21,7 @@ const NO_WAITING = { form: 'due', allOrNothing: false, onlyAsLeader: true } as c
 
 export type DueContext = Pick<
   ConnectionContext,
-  'broker' | 'grants' | 'events' | 'clock' | 'log' | 'topology'
+  'broker' | 'grants' | 'events' | 'clock' | 'log' | 'topology' | 'fanOuts'
 >;
 
 interface DelayQueue {
@@ -193,7 +194,11 @@ async function send(
     if (copies.length > 0 && due.isHeld) acks.push(due.delivery);
   }
   const append = withoutDeletedStreams(context, events);
-  const outcomes: readonly SendOutcome[] = await broker.send(sends, { ...NO_WAITING, acks, append });
+  const outcomes: readonly SendOutcome[] = await sendInParts(context.fanOuts, broker, sends, {
+    ...NO_WAITING,
+    acks,
+    append,
+  });
   const refusals = new Map<OutgoingMessage, BrokerError>();
   for (const [i, outcome] of outcomes.entries())
     if (!outcome.ok) refusals.set(sends[i] as OutgoingMessage, outcome.error);

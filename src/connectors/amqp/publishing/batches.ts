@@ -15,6 +15,9 @@ import type { PublishRouter } from './router.ts';
 import type { SendingClient, OpenSender, PartitionedSender } from '../channel/cluster-ports.ts';
 import type { Commit } from '../channel/transaction.ts';
 import type { Placement } from '../../../core/ports/placement.ts';
+import { BatchOrder } from './batch-order.ts';
+import { builtAlready, storeFanOut } from '../../kit/fan-out/fan-out.ts';
+import type { FanOutContext } from '../../kit/fan-out/part-writer.ts';
 import type { PendingPublish } from './pending-publish.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
@@ -25,12 +28,13 @@ export interface BatchesHost extends RefusalHost, SendingClient {
   readonly isMoving?: (() => boolean) | undefined;
   readonly broker: SessionBroker;
   readonly placement: Placement;
+  readonly fanOuts: FanOutContext;
   readonly openSender: OpenSender | undefined;
   flushSoon(): void;
   onFailure(caught: unknown): void;
 }
 
-/** What goes to the broker in one call, and into one journal entry. */
+/** What goes to the broker in one call, and into one journal entry unless it `isWide`. */
 class Batch {
   readonly publishes: PendingPublish[] = [];
   readonly messages: OutgoingMessage[] = [];
@@ -44,6 +48,8 @@ class Batch {
   bytes = 0;
   /** Bytes of bodies and properties, counted once for each queue. */
   sentBytes = 0;
+  /** It has one publish, whose copies may need several entries. */
+  isWide = false;
   isFinished = false;
   /** Makes it a transaction: its messages and these acknowledgements are stored atomically. */
   commit:
@@ -56,6 +62,9 @@ class Batch {
 
 /** RabbitMQ hands a message to a waiting consumer before the disk has it, and confirms it when the disk does. */
 const EARLY = { form: 'checked-send', early: true } as const;
+/** `Publisher` has asked the storage quotas about each publish of a client. A shovel waits for them instead. */
+const CLIENT_FORMS = { ordinary: 'checked-send', passingAlarm: 'leaving-send' } as const;
+const SHOVEL_FORMS = { ordinary: 'send', passingAlarm: 'shovel' } as const;
 
 /**
  * Stores the routed publishes of one connection, and confirms them. All publishes of one socket read go to the broker in one call. While
@@ -68,6 +77,7 @@ export class Batches {
   readonly #router: Pick<PublishRouter, 'grant'>;
   readonly #routeAgain: (publish: PendingPublish) => void;
   #batch = new Batch();
+  readonly #order = new BatchOrder<Batch>((batch) => this.#begin(batch));
   readonly #held: Batch[] = [];
   #retry: Timer | undefined;
   #isStopped = false;
@@ -101,23 +111,33 @@ export class Batches {
     return this.#passesAlarm ? undefined : this.#host.broker.resourceAlarm();
   }
 
-  /** Adds a publish, or a part of one, to the current batch. `copies[i]` is for `queues[i]`, and each has `copyBytes`. */
-  add(
-    publish: PendingPublish,
-    queues: readonly Queue[],
-    copies: readonly OutgoingMessage[],
-    copyBytes: number,
-  ): void {
+  /** Adds a publish to the current batch. `copies[i]` is for its `queues[i]`, and each has `copyBytes`. */
+  add(publish: PendingPublish, copies: readonly OutgoingMessage[], copyBytes: number): void {
     // A batch is confirmed as a whole, and one channel's confirms must not wait for the failover of another's queue.
     const { topology, vhost } = this.#host;
     if (this.#batch.publishes.at(-1)?.channel !== publish.channel && topology.sharing.spreads(vhost.name))
       this.flush();
     const batch = this.#batch;
-    if (publish.batchesLeft++ === 0) {
-      publish.group = publish.channel.publishes.begin();
-      this.#bodyBytes += publish.content.body.length;
-      batch.bytes += publish.content.body.length;
-    }
+    this.#addTo(batch, publish, copies);
+    batch.sentBytes += copyBytes * copies.length;
+    const count = batch.messages.length + batch.events.length;
+    if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
+  }
+
+  /** Adds a publish whose copies may need several journal entries. */
+  addWide(publish: PendingPublish, copies: readonly OutgoingMessage[]): void {
+    this.flush();
+    const batch = new Batch();
+    batch.isWide = true;
+    this.#addTo(batch, publish, copies);
+    this.#order.add(batch);
+  }
+
+  #addTo(batch: Batch, publish: PendingPublish, copies: readonly OutgoingMessage[]): void {
+    const { queues } = publish;
+    publish.group = publish.channel.publishes.begin();
+    this.#bodyBytes += publish.content.body.length;
+    batch.bytes += publish.content.body.length;
     batch.publishes.push(publish);
     for (let i = 0; i < copies.length; i++) {
       const copy = copies[i] as OutgoingMessage;
@@ -125,9 +145,6 @@ export class Batches {
       (isEvent ? batch.events : batch.messages).push(copy);
       (isEvent ? batch.eventOwners : batch.owners).push(publish);
     }
-    batch.sentBytes += copyBytes * copies.length;
-    const count = batch.messages.length + batch.events.length;
-    if (count >= AMQP_LIMITS.batchMessages || batch.sentBytes >= AMQP_LIMITS.batchBytes) this.flush();
   }
 
   /** Passes the current batch to the broker. */
@@ -135,8 +152,13 @@ export class Batches {
     const batch = this.#batch;
     if (batch.publishes.length === 0) return;
     this.#batch = new Batch();
-    if (this.#held.length > 0) this.#hold(batch, this.alarm() ?? 'the broker has no room');
-    else this.#send(batch);
+    this.#order.add(batch);
+  }
+
+  #begin(batch: Batch): void {
+    if (this.#held.length === 0) this.#send(batch);
+    else if (batch.commit !== undefined) this.#held.push(batch);
+    else this.#hold(batch, this.alarm() ?? 'the broker has no room');
   }
 
   /** Stores a transaction after all earlier publishes. Rejects if its leader or one of its leases is gone. */
@@ -147,8 +169,7 @@ export class Batches {
       batch.messages.push(...messages);
       batch.events.push(...events);
       batch.commit = { acks, ledger, done, fail };
-      if (this.#held.length > 0) this.#held.push(batch);
-      else this.#send(batch);
+      this.#order.add(batch);
     });
   }
 
@@ -157,7 +178,9 @@ export class Batches {
     this.#isStopped = true;
     this.#sender?.stop();
     this.#retry?.cancel();
-    for (const batch of this.#held.splice(0)) {
+    // What waits behind a discarded batch must not take its place.
+    const waiting = this.#held.length > 0 ? this.#order.takeWaiting() : [];
+    for (const batch of [...this.#held.splice(0), ...waiting]) {
       const reason = `the connection closed while it was blocked: ${this.alarm() ?? 'the broker had no room'}`;
       this.#reportRefused([...batch.messages, ...batch.events], new BrokerError('unavailable', reason));
       this.#discard(batch, 'unavailable');
@@ -181,8 +204,8 @@ export class Batches {
     );
   }
 
-  #store({ messages, events, commit }: Batch): Promise<readonly SendOutcome[]> {
-    const { openSender } = this.#host;
+  #store({ messages, events, commit, isWide }: Batch): Promise<readonly SendOutcome[]> {
+    const { openSender, fanOuts } = this.#host;
     const direct = this.#router.grant;
     if (commit !== undefined) {
       const { acks } = commit;
@@ -196,12 +219,13 @@ export class Batches {
     }
     const grant = (this.#sender ??= openSender?.(this.#host, direct)) ?? direct;
     const passesAlarm = this.#passesAlarm;
-    if (events.length === 0 && !passesAlarm) return grant.send(messages, EARLY);
+    if (events.length === 0 && !passesAlarm && !isWide) return grant.send(messages, EARLY);
     const append = withoutDeletedStreams(this.#host, events);
-    // A shovel waits for a storage quota. `Publisher` has checked each publish of a client.
-    if (this.#host.isMoving !== undefined)
-      return grant.send(messages, { form: passesAlarm ? 'shovel' : 'send', append });
-    return grant.send(messages, { form: passesAlarm ? 'leaving-send' : 'checked-send', append });
+    const forms = this.#host.isMoving === undefined ? CLIENT_FORMS : SHOVEL_FORMS;
+    const options = { form: passesAlarm ? forms.passingAlarm : forms.ordinary, append };
+    return isWide
+      ? storeFanOut(fanOuts, direct, { ...builtAlready(messages), options })
+      : grant.send(messages, options);
   }
 
   /** Writes the acks and nacks of a batch, and goes on with the next held one. */
@@ -214,7 +238,6 @@ export class Batches {
     for (let i = 0; i < publishes.length; i++) {
       const publish = publishes[i] as PendingPublish;
       const { channel, isStored } = publish;
-      if (--publish.batchesLeft > 0) continue;
       this.#bodyBytes -= publish.content.body.length;
       const isRoutedAgain = isStored && publish.orphans !== undefined;
       if (isRoutedAgain) this.#routeAgain(publish);
@@ -233,7 +256,11 @@ export class Batches {
     batch.commit?.done(isAllStored);
     this.#host.flushSoon();
     this.#host.updateReading?.();
-    if (this.#held[0] !== batch) return;
+    if (this.#held[0] === batch) this.#sendNextHeld(batch);
+    this.#order.end();
+  }
+
+  #sendNextHeld(batch: Batch): void {
     this.#held.shift();
     this.#host.memory?.release('unsettled', batch.bytes);
     const next = this.#held.at(0);

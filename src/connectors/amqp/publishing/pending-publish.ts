@@ -24,9 +24,7 @@ export class PendingPublish {
   uncountedDrops = 0;
   /** If it was routed again: the queues that had stored it before. */
   reached: readonly Queue[] | undefined;
-  /** A publish to very many queues is in several batches. */
-  batchesLeft = 0;
-  /** Its place among its channel's publishes, from its first batch on. */
+  /** Its place among its channel's publishes, once it is in a batch. */
   group: PublishGroup | undefined;
   #refusal: Refusal | undefined;
   #fullQueues = 0;

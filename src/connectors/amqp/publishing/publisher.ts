@@ -31,6 +31,7 @@ import type { Commit, HeldPublish } from '../channel/transaction.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import type { Delays } from '../channel/host.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import type { PublishContent } from '../../../transport/publishes/retried-publishes.ts';
 import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {
@@ -67,13 +68,16 @@ function deliverReply(requesters: readonly Requester[], { publish, read, body }:
   return takers.every((one) => one === ABSENT_REQUESTER) ? 'inactive-subscriber' : 'requester';
 }
 
-/** The maximum number of queues that one batch may send this publish to. */
-function queuesPerBatch(queues: readonly Queue[], copyBytes: number): number {
+/** Whether a publish is too large to share a journal entry with others, and may need several. */
+function isWide(queues: readonly Queue[], copyBytes: number): boolean {
   // Streams and queues in memory each take a copy of their own.
   const shared = queues.every(({ durable, type }) => durable && type !== 'stream');
   const bytesMax = shared ? AMQP_LIMITS.widePublishBytes : AMQP_LIMITS.batchBytes;
-  const fitting = Math.floor(bytesMax / copyBytes);
-  return Math.max(1, Math.min(AMQP_LIMITS.widePublish, fitting));
+  return queues.length > AMQP_LIMITS.widePublish || queues.length * copyBytes > bytesMax;
+}
+
+function contentOf({ publish, properties, body }: IncomingPublish): PublishContent {
+  return [publish.route, properties, body];
 }
 
 function wireContent({ publish, read, body }: Published): Content {
@@ -119,11 +123,9 @@ export class Publisher {
   }
 
   /** Checks and routes a publish. The result is its outcome, or what `Batches` gives an outcome. */
-  protected take(
-    channel: AmqpChannel,
-    recorded: RecordedPublish,
-    { publish, properties, body }: IncomingPublish,
-  ): Taken {
+  protected take(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): Taken {
+    const { publish, properties, body } = message;
+    recorded.identify(message, contentOf);
     const read = this.#forReply(channel, this.router.read(properties));
     if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
     if (body.length > RABBITMQ_4_DEFAULTS.maxMessageSize)
@@ -207,22 +209,12 @@ export class Publisher {
     return { content, queues: routed.filter(({ channel }) => !channels.has(channel)) };
   }
 
-  /** A publish that reaches very many queues gets several batches of its own, each within the broker's limits. */
   #addCopies(pending: PendingPublish): void {
     const { queues, content } = pending;
-    const { batches } = this;
     const copyBytes = content.body.length + content.read.bytes.length;
-    const step = queues.length > 1 ? queuesPerBatch(queues, copyBytes) : 1;
-    if (queues.length <= step) {
-      batches.add(pending, queues, this.#messages(queues, content), copyBytes);
-      return;
-    }
-    batches.flush();
-    for (let from = 0; from < queues.length; from += step) {
-      const some = queues.slice(from, from + step);
-      batches.add(pending, some, this.#messages(some, content), copyBytes);
-      batches.flush();
-    }
+    const copies = this.#messages(queues, content);
+    if (queues.length > 1 && isWide(queues, copyBytes)) this.batches.addWide(pending, copies);
+    else this.batches.add(pending, copies, copyBytes);
   }
 
   /** A message's expiration begins when it is routed. */
@@ -315,7 +307,7 @@ export class Publisher {
     if (this.batches.alarm() === undefined) return;
     // Nothing is stored before the commit. An empty entry in the batch blocks the connection now.
     const empty = new PendingPublish({ channel, recorded, number: 0 }, { ...content, body: NO_BODY }, []);
-    this.batches.add(empty, [], [], 0);
+    this.batches.add(empty, [], 0);
   }
 
   #held(

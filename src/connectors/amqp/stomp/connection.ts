@@ -277,7 +277,7 @@ export class StompConnection implements PeerConnection, BudgetedLine {
       error?.writeTo(this.#output, { 'receipt-id': receipt });
       return;
     }
-    this.#amqp?.ledger.heldAnswers.releaseAll();
+    this.#amqp?.ledger.endWaits();
     this.#stopReading();
     if (this.#amqp === undefined || this.#line.socket.destroyed) this.#finish(error, receipt);
     else void this.#amqp.publishesDone().then(() => this.#finish(error, receipt));

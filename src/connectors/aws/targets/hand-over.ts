@@ -10,7 +10,7 @@ import { mayDeliver } from './run-as.ts';
 import { queueMessage, type LastBody } from './queue-message.ts';
 import { destinationOf, type HandOver } from '../event-model/target.ts';
 import { undeliverableReason } from '../event-model/deliverable.ts';
-import type { Copies } from '../../kit/portable/writer.ts';
+import { sendsOf, type Copies } from '../../kit/portable/writer.ts';
 import type { QueueContext } from '../sqs/queues/queue-registry.ts';
 import type { AwsContext } from '../shared/context.ts';
 import { canReach } from '../shared/reach.ts';
@@ -50,20 +50,16 @@ export async function handOver(
   options: HandOverOptions = {},
 ): Promise<void> {
   const all: Planned[] = [];
-  const last: LastBody = {};
+  const planner = new Planner(services);
   const slice = new Slice();
   let count = 0;
-  let builtBytes = 0;
   for (const one of handOvers) {
     if (++count % TARGETS_PER_STEP === 0 && slice.isSpent()) await slice.next();
-    const planned = plan(services, one, last);
+    const planned = planner.plan(one);
     if (planned === undefined) continue;
     if (!planned.isDirect && !hasDeliveryQueue(services.broker, one.queue))
       await ensureDeliveryQueue(services.broker, one.queue);
-    // Checking a direct message has built it. It is kept only while the bodies so far fit in one part.
-    const body = planned.message?.body;
-    if (body !== undefined && body !== all.at(-1)?.message?.body) builtBytes += body.length;
-    all.push(builtBytes <= BUILT_PART.storedBytes ? planned : { ...planned, message: undefined });
+    all.push(planned);
   }
   await store(services, all, options);
 }
@@ -71,18 +67,35 @@ export async function handOver(
 /** Like `handOver` for the targets of one bus, but the caller stores the copies: all or none, and only when their queues have room. */
 export function handOverCopies(services: QueueContext, handOvers: readonly HandOver[]): Copies {
   const { broker } = services;
-  const last: LastBody = {};
+  const planner = new Planner(services);
   const planned = handOvers
-    .flatMap((one) => plan(services, one, last) ?? [])
-    .map((one) =>
-      one.message === undefined || canReach(broker, one.message) ? one : planOf(one.handOver, undefined),
-    );
+    .flatMap((one) => planner.plan(one) ?? [])
+    .map((one) => (!one.isDirect || canReach(broker, one) ? one : planOf(one.handOver, undefined)));
   const queue = planned.some(({ isDirect }) => !isDirect) ? handOvers[0]?.queue : undefined;
   return {
-    sends: planned.map((one) => messageOf(services, one, last)),
+    ...sendsOf({ copies: planned, build: (part) => build(services, part) }),
     ready:
       queue === undefined || hasDeliveryQueue(broker, queue) ? undefined : ensureDeliveryQueue(broker, queue),
   };
+}
+
+/** Checking a direct message builds it. It is kept only while the bodies so far fit in one part of a fan-out. */
+class Planner {
+  readonly #services: QueueContext;
+  readonly #last: LastBody = {};
+  #builtBytes = 0;
+
+  constructor(services: QueueContext) {
+    this.#services = services;
+  }
+
+  plan(one: HandOver): Planned | undefined {
+    const shared = this.#last.known?.body;
+    const planned = plan(this.#services, one, this.#last);
+    if (planned?.message === undefined) return planned;
+    if (planned.message.body !== shared) this.#builtBytes += planned.bodyBytes;
+    return this.#builtBytes <= BUILT_PART.storedBytes ? planned : { ...planned, message: undefined };
+  }
 }
 
 function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | undefined {
@@ -122,10 +135,14 @@ function planOf(handOver: HandOver, direct: OutgoingMessage | undefined): Planne
   };
 }
 
-function messageOf(services: QueueContext, planned: Planned, last: LastBody): OutgoingMessage {
-  const { handOver: one, isDirect } = planned;
-  const direct = planned.message ?? (isDirect ? plan(services, one, last)?.message : undefined);
-  return direct ?? queued(services, one);
+function* build(services: QueueContext, part: readonly Planned[]): Steps<readonly OutgoingMessage[]> {
+  const messages: OutgoingMessage[] = [];
+  const last: LastBody = {};
+  for (const { handOver: one, isDirect, message } of part) {
+    const direct = message ?? (isDirect ? plan(services, one, last)?.message : undefined);
+    if (messages.push(direct ?? queued(services, one)) % TARGETS_PER_STEP === 0) yield;
+  }
+  return messages;
 }
 
 function queued({ events }: AwsContext, one: HandOver): OutgoingMessage {
@@ -146,14 +163,8 @@ async function store(
       await broker.settle({ tokens: deliveries, settlement: { kind: 'ack' }, durable: true });
     return;
   }
-  function* build(part: readonly Planned[]): Steps<readonly OutgoingMessage[]> {
-    const messages: OutgoingMessage[] = [];
-    const last: LastBody = {};
-    for (const one of part) if (messages.push(messageOf(services, one, last)) % TARGETS_PER_STEP === 0) yield;
-    return messages;
-  }
   const send = (copies: readonly Planned[], options: SendOptions): Promise<readonly SendOutcome[]> =>
-    storeFanOut(services, broker, { copies, build, options });
+    storeFanOut(services, broker, { copies, build: (part) => build(services, part), options });
   const move = deliveries.length > 0 ? { ...WORKER_MOVE, acks: deliveries, append } : undefined;
   const outcomes = await send(planned, move ?? { form: 'send', append, together: true });
   if (outcomes.every(({ ok }) => ok)) return;

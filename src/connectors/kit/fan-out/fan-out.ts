@@ -24,10 +24,14 @@ const UNCHARGED_BYTES_MAX = 64 * 1024;
 const COPIES_PER_STEP = 256;
 const NONE: readonly never[] = [];
 
-export interface FanOut<Copy extends PlannedCopy> {
+/** Copies that have yet to be built. */
+export interface Unbuilt<Copy extends PlannedCopy> {
   readonly copies: readonly Copy[];
   /** Makes one message for each of these copies. It is called for each part, in order, just before the part is stored. */
   readonly build: (copies: readonly Copy[]) => Steps<readonly OutgoingMessage[]>;
+}
+
+export interface FanOut<Copy extends PlannedCopy> extends Unbuilt<Copy> {
   /** The options that the send would have if it were one entry. Its source is removed with the last part. */
   readonly options: SendOptions;
   /** For events of `options.append` that a log copies to its subscribers. */
@@ -50,7 +54,7 @@ export function sendInParts(
   options: SendOptions,
 ): Promise<readonly SendOutcome[]> {
   if (fitInOneEntry(messages) && fitInOneEntry(options.append ?? NONE)) return broker.send(messages, options);
-  return storeFanOut(context, broker, { copies: planOf(messages), build: takerOf(messages), options });
+  return storeFanOut(context, broker, { ...builtAlready(messages), options });
 }
 
 /** Like `broker.append`, for events that a log copies to so many subscribers that they need several entries. */
@@ -61,19 +65,32 @@ export async function appendFanOut(
   subscribers: Subscribers,
 ): Promise<void> {
   await storeFanOut(context, broker, {
-    copies: NONE,
-    build: takerOf(NONE),
+    ...builtAlready(NONE),
     options: { form: 'send', append },
     subscribers,
   });
 }
 
-function takerOf(messages: readonly OutgoingMessage[]): FanOut<PlannedCopy>['build'] {
+/** The messages, followed by copies that have yet to be built. */
+export function followedBy(
+  messages: readonly OutgoingMessage[],
+  rest: Unbuilt<PlannedCopy>,
+): Unbuilt<PlannedCopy> {
   let next = 0;
-  return function* ({ length }) {
+  function* build(part: readonly PlannedCopy[]): Steps<readonly OutgoingMessage[]> {
+    const own = messages.slice(next, (next += part.length));
+    return [...own, ...(yield* rest.build(part.slice(own.length)))];
+  }
+  return { copies: [...planOf(messages), ...rest.copies], build };
+}
+
+export function builtAlready(messages: readonly OutgoingMessage[]): Unbuilt<PlannedCopy> {
+  let next = 0;
+  function* build({ length }: readonly PlannedCopy[]): Steps<readonly OutgoingMessage[]> {
     yield;
     return messages.slice(next, (next += length));
-  };
+  }
+  return { copies: planOf(messages), build };
 }
 
 /**
@@ -92,9 +109,10 @@ export function storeFanOut<Copy extends PlannedCopy>(
 ): Promise<readonly SendOutcome[]> {
   const { copies, build, options, subscribers } = fanOut;
   const { append = NONE } = options;
-  const limits = (options.acks ?? options.positions ?? NONE).length > 0 ? MOVED_PART : BUILT_PART;
+  const isMove = (options.acks ?? options.positions ?? NONE).length > 0;
+  const limits = isMove && partsOf(copies, MOVED_PART).length === 1 ? MOVED_PART : BUILT_PART;
   const parts = partsOf(copies, limits);
-  const events = append.length === 0 ? NONE : planOf(append);
+  const events = append.length === 0 ? NONE : planOf(append).map((event) => ({ ...event, isShared: false }));
   const eventParts = partsOf(
     events,
     subscribers === undefined ? limits : { ...limits, copies: subscribers.eventsPerEntry },

@@ -1,8 +1,11 @@
 import { createHash } from 'node:crypto';
 import type { IdSource } from '../../../base/ids.ts';
+import { runAtOnce } from '../../../base/slices.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { SendOutcome } from '../../../core/queue-types.ts';
+import type { Unbuilt } from '../fan-out/fan-out.ts';
+import { BUILT_PART, partsOf, type PlannedCopy } from '../fan-out/parts.ts';
 import type { PublishRequest, Resource } from '../resources/resources.ts';
 import {
   attributeTags,
@@ -77,11 +80,22 @@ export interface Prepared {
 /** What one publish stores. */
 export interface Copies {
   readonly sends?: readonly OutgoingMessage[];
+  /** In place of `sends`, for copies that are too large to build at once. See `sendsOf`. */
+  readonly unbuilt?: Unbuilt<PlannedCopy>;
   readonly appends?: readonly OutgoingMessage[];
   /** Work of the writer that must succeed first. It is done again after a crash, so it must be idempotent. */
   readonly ready?: Promise<unknown> | undefined;
   /** Called when the copies are durable, with the outcomes of `sends`. */
   readonly stored?: (outcomes: readonly SendOutcome[]) => Promise<void> | void;
+}
+
+/** Builds the copies now, unless they are more than one part of a fan-out. */
+export function sendsOf<Copy extends PlannedCopy>({
+  copies,
+  build,
+}: Unbuilt<Copy>): Pick<Copies, 'sends' | 'unbuilt'> {
+  if (partsOf(copies, BUILT_PART).length === 1) return { sends: runAtOnce(build(copies)) };
+  return { unbuilt: { copies, build: (part) => build(part as readonly Copy[]) } };
 }
 
 /** A key as a message group. One that the protocol does not allow is replaced by its hash, which keeps its order. */

@@ -12,6 +12,7 @@ import { MqttError, REASON } from '../wire/reasons.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import type { PublishContent } from '../../../transport/publishes/retried-publishes.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
@@ -42,6 +43,7 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
   const { shared, replies } = connection;
   const { qos, packetId } = packet;
   const message = messageOf(peer, packet);
+  recorded.identify(message, contentOf);
   shared.traffic.publishesReceived++;
   shared.traffic.payloadBytesReceived += message.payload.length;
   if (qos === 2 && isRepeat(peer, packetId)) {
@@ -104,6 +106,10 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
     mustFollow,
     done,
   });
+}
+
+function contentOf({ topic, forwarded, payload }: Message): PublishContent {
+  return [topic, forwarded, payload];
 }
 
 function messageOf(peer: Peer, packet: Publish): Message {

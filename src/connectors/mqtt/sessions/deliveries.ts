@@ -52,7 +52,7 @@ export class Deliveries {
     this.#link = link;
     const unsettled = (): number[] =>
       this.#inFlight.values().flatMap((one) => (one.qos === 1 && !one.isSettling ? one.publishesBefore : []));
-    link.publishes.heldAnswers.watch({ clock: parts.context.clock, unsettled });
+    link.publishes.watch({ clock: parts.context.clock, unsettled });
   }
 
   /** Starts to consume a queue, unless it does already. `onEnd` gets the reason if the broker ends that. */
@@ -130,6 +130,7 @@ export class Deliveries {
   stop(): void {
     this.#isStopped = true;
     this.cancelAll();
+    this.#link.publishes.endWaits();
     const unsettled = this.#inFlight.values().filter(({ isSettling }) => !isSettling);
     this.#inFlight.clear();
     for (const source of new Set(unsettled.map((one) => one.source)))

@@ -5,9 +5,14 @@ import { TEXTS } from '../error-texts.ts';
 import { nativeStatus, nativeText } from '../errors.ts';
 import { NATIVE_LIMITS } from '../limits.ts';
 import type { NativeService } from '../service.ts';
-import type { QueuesUpstreamRequest, QueuesUpstreamResponse } from '../wire/messages.ts';
+import type {
+  QueueMessage,
+  QueuesUpstreamRequest,
+  QueuesUpstreamResponse,
+  SendQueueMessageResult,
+} from '../wire/messages.ts';
 import { onOver } from '../calls.ts';
-import { sendQueueMessages } from '../queues/enqueue.ts';
+import { isStoredInParts, sendQueueMessages } from '../queues/enqueue.ts';
 
 type Call = BidiCall<QueuesUpstreamRequest, QueuesUpstreamResponse>;
 
@@ -30,6 +35,8 @@ class UpstreamSession {
   #isReading = true;
   #isAwaitingRoom = false;
   #isHalfClosed = false;
+  /** The end of the last batch that is stored in parts. Later requests wait for it, so that they cannot come between its parts. */
+  #inParts: Promise<void> | undefined;
 
   constructor(service: NativeService, call: Call) {
     this.#service = service;
@@ -68,7 +75,7 @@ class UpstreamSession {
           ? { refRequestId: request.requestId, isError: true, error: TEXTS.upstreamEmpty }
           : {
               refRequestId: request.requestId,
-              results: await sendQueueMessages(this.#service, request.messages),
+              results: await this.#send(request.messages),
             };
     } catch (caught) {
       if (dropsConnection(caught)) this.#writer.fail(nativeStatus(caught));
@@ -77,6 +84,18 @@ class UpstreamSession {
     this.#writer.write(response);
     this.#account(-1, -request.messages.length, -bytes);
     this.#endWhenDone();
+  }
+
+  #send(messages: readonly QueueMessage[]): Promise<SendQueueMessageResult[]> {
+    const service = this.#service;
+    const sent =
+      this.#inParts?.then(() => sendQueueMessages(service, messages)) ?? sendQueueMessages(service, messages);
+    if (!isStoredInParts(messages)) return sent;
+    const ended = Promise.allSettled([sent]).then(() => {
+      if (this.#inParts === ended) this.#inParts = undefined;
+    });
+    this.#inParts = ended;
+    return sent;
   }
 
   #account(requests: number, messages: number, bytes: number): void {

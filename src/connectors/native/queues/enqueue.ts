@@ -1,3 +1,4 @@
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import { TooLarge, BrokerError, isOutage } from '../../../core/errors.ts';
 import { NATIVE_LIMITS } from '../limits.ts';
@@ -8,6 +9,7 @@ import type { QueueMessage, SendQueueMessageResult } from '../wire/messages.ts';
 import { reportRefused } from '../refused-sends.ts';
 import type { SendOutcome } from '../../../core/queue-types.ts';
 import { requireNeeds } from '../../kit/access/declarations.ts';
+import { sendInParts } from '../../kit/fan-out/fan-out.ts';
 import { NATIVE_RIGHTS } from '../rights.ts';
 import { requireQueueNames } from './queue-names.ts';
 
@@ -66,25 +68,37 @@ export async function sendQueueMessages(
   return results;
 }
 
+/** Whether a batch is stored in parts, so that a later send could overtake it. */
+export function isStoredInParts({ length }: readonly unknown[]): boolean {
+  return length > NATIVE_LIMITS.storedAtOnceMax;
+}
+
 function store(
-  { broker }: NativeService,
+  service: NativeService,
   outgoing: readonly OutgoingMessage[],
 ): Promise<readonly SendOutcome[]> {
-  const send = (part: readonly OutgoingMessage[]): Promise<readonly SendOutcome[]> =>
-    broker.send(part, { form: 'independent-sends', createMissing: true });
-  const size = NATIVE_LIMITS.storedAtOnceMax;
-  if (outgoing.length <= size) return send(outgoing);
-  const parts = Array.from({ length: Math.ceil(outgoing.length / size) }, (_, i) =>
-    outgoing.slice(i * size, (i + 1) * size),
-  );
-  // The parts start together, so that a later request of the stream cannot come between them.
-  return Promise.allSettled(parts.map(send)).then((results) => {
-    if (results.every((result) => result.status === 'rejected')) throw results[0]?.reason;
-    return results.flatMap((result, i) =>
-      result.status === 'fulfilled'
-        ? result.value
-        : (parts[i] ?? []).map((): SendOutcome => ({ ok: false, error: BrokerError.from(result.reason) })),
-    );
+  if (isStoredInParts(outgoing)) return storeInParts(service, outgoing);
+  return service.broker.send(outgoing, { form: 'independent-sends', createMissing: true });
+}
+
+/** A full quota refuses only the messages that reach it. The others are admitted together. */
+async function storeInParts(
+  service: NativeService,
+  outgoing: readonly OutgoingMessage[],
+): Promise<readonly SendOutcome[]> {
+  const refusals = new Map<ChannelName, BrokerError | undefined>();
+  for (const { channel } of outgoing)
+    if (!refusals.has(channel))
+      refusals.set(channel, service.clients.storageQuotas?.refusalOf([{ channel }]));
+  const allowed = outgoing.filter(({ channel }) => refusals.get(channel) === undefined);
+  const outcomes = await sendInParts(service, service.broker, allowed, {
+    form: 'checked-send',
+    createMissing: true,
+  });
+  let next = 0;
+  return outgoing.map(({ channel }) => {
+    const error = refusals.get(channel);
+    return error === undefined ? (outcomes[next++] as SendOutcome) : { ok: false, error };
   });
 }
 

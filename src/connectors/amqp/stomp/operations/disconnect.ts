@@ -3,7 +3,7 @@ import type { Frame } from '../wire/frame.ts';
 
 /** The receipt of DISCONNECT means that all earlier sends are stored and that unacknowledged messages are back in their queues. */
 export async function disconnect({ parts }: StompSession, { headers }: Frame): Promise<void> {
-  parts.amqp.ledger.heldAnswers.releaseAll();
+  parts.amqp.ledger.endWaits();
   await parts.amqp.publishesDone();
   if (!parts.isRunning()) return;
   await parts.amqp.end();

@@ -9,11 +9,11 @@ import { captureCopy, type CapturedCopy } from '../capture/capture.ts';
 import { textFor, type Publication } from './publication.ts';
 import { reportDuplicate } from './publish-events.ts';
 import type { Topic } from '../topics/topic-registry.ts';
-import type { Copies } from '../../../kit/portable/writer.ts';
+import { sendsOf, type Copies } from '../../../kit/portable/writer.ts';
 import type { PublishGrant } from '../../../../core/access/grants.ts';
 import { topicResource } from '../../shared/access/requirements.ts';
-import { addCopies, contentOf, copiesAtOnce, planCopies, type Planned } from './copies.ts';
-import { limitedQueues, reachableMessages, storeCopies, storeWithRecords } from './store-copies.ts';
+import { addCopies, buildCopies, contentOf, copiesAtOnce, planCopies, type Planned } from './copies.ts';
+import { limitedQueues, reachableCopies, storeCopies, storeWithRecords } from './store-copies.ts';
 import type { PublishContext } from './context.ts';
 import type { InjectedFault } from '../../../../core/ports/faults.ts';
 
@@ -57,9 +57,9 @@ export function copiesOf(services: PublishContext, topic: Topic, publication: Pu
   const { published } = services.counters;
   published.set(topic.name, (published.get(topic.name) ?? 0) + 1);
   const captured: CapturedCopy[] = [];
-  const copies = copiesAtOnce(services, runAtOnce(planCopies(services, topic, [publication], captured)));
+  const copies = reachableCopies(services, runAtOnce(planCopies(services, topic, [publication], captured)));
   return {
-    sends: reachableMessages(services, copies),
+    ...sendsOf({ copies, build: (part) => buildCopies(services, part) }),
     ready: captured.length > 0 ? services.signing.ready() : undefined,
     stored() {
       for (const copy of captured) captureCopy(services, copy);

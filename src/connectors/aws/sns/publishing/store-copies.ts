@@ -116,12 +116,13 @@ function roomTaker(broker: BrokerView): (message: OutgoingMessage) => boolean {
 }
 
 /** For a caller that stores all messages or none: the copies, with a dead letter in place of each whose queue is gone. */
-export function reachableMessages(services: PublishContext, copies: readonly Copy[]): OutgoingMessage[] {
+export function reachableCopies(services: PublishContext, copies: readonly Planned[]): Planned[] {
   const { broker, counters } = services;
   return copies.flatMap((copy) => {
-    if (canReach(broker, copy.message)) return copy.message;
-    const letter = deadLetterOf(services, copy, QUEUE_GONE);
-    if (letter !== undefined && canReach(broker, letter)) return letter;
+    if (canReach(broker, copy)) return copy;
+    const draft = deadLetterDraft(services, copy.subscription, copy.content, QUEUE_GONE);
+    if (draft !== undefined && canReach(broker, draft.queue))
+      return planOf(draft, copy.subscription, copy.content);
     counters.fanOutDropped++;
     const drop = { dropReason: 'deleted', reason: QUEUE_GONE } as const;
     reportCopyDrop(services, copy.subscription, copy.content.messageId, drop);

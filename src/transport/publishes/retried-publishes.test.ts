@@ -1,0 +1,104 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../base/clock.ts';
+import { PublishLedger } from './publish-ledger.ts';
+import { RETRY_LIMITS } from './retried-publishes.ts';
+
+/** A relay that holds these messages. `fates` has what became of those that it has acknowledged. */
+function relayWith(...names: string[]) {
+  const clock = new ManualClock();
+  const ledger = new PublishLedger(() => false);
+  const held = new Map(names.map((name) => [name, 0]));
+  ledger.watch({ clock, unsettled: () => [...held.values()] });
+  const fates: Record<string, string> = {};
+  function publish(content: string, outcome: 'stored' | 'refused'): void {
+    const copy = ledger.record(true);
+    copy.identify(content, (text) => [text]);
+    if (outcome === 'stored') copy.accept(outcome);
+    else copy.refuse({ cause: 'storage-quota', isAnswered: true });
+  }
+  async function ack(...acked: string[]): Promise<void> {
+    for (const name of acked) {
+      const publishesBefore = held.get(name)!;
+      held.delete(name);
+      if (ledger.tryRemoval('ack', publishesBefore)) fates[name] = 'removed';
+      else
+        ledger.checkRemoval(
+          'ack',
+          publishesBefore,
+          (mustKeep) => (fates[name] = mustKeep ? 'kept' : 'removed'),
+        );
+    }
+    await nextTurn();
+  }
+  return { clock, ledger, held, fates, publish, ack };
+}
+
+it('removes the messages of a relay that repeats each refused copy until it is stored', async () => {
+  const { fates, publish, ack } = relayWith('a', 'b');
+  for (const name of ['a', 'b']) {
+    for (const outcome of ['refused', 'refused', 'stored'] as const) publish(name, outcome);
+    await ack(name);
+  }
+  expect(fates).toEqual({ a: 'removed', b: 'removed' });
+});
+
+it("lets an acknowledgement wait for the retry of another message's copy", async () => {
+  const { fates, publish, ack } = relayWith('a', 'b');
+  publish('a', 'stored');
+  publish('b', 'refused');
+  await ack('a');
+  expect(fates).toEqual({});
+  publish('b', 'stored');
+  await ack('b');
+  expect(fates).toEqual({ a: 'removed', b: 'removed' });
+});
+
+it('keeps the messages of a relay that goes on without its refused copy', async () => {
+  const { fates, publish, ack } = relayWith('a', 'b');
+  publish('a', 'refused');
+  publish('a to another target', 'stored');
+  await ack('a');
+  publish('b', 'stored');
+  await ack('b');
+  expect(fates).toEqual({ a: 'kept', b: 'kept' });
+});
+
+it('keeps one of two messages with equal copies, of which only the second was stored', async () => {
+  const { ledger, held, fates, publish, ack } = relayWith('a', 'other');
+  publish('same', 'refused');
+  await ack('a');
+  held.set('b', ledger.count);
+  publish('same', 'stored');
+  await nextTurn();
+  await ack('b');
+  expect(fates).toEqual({ a: 'removed', b: 'kept' });
+});
+
+it('keeps all that are acknowledged together if a copy is missing, however much the client has published before', async () => {
+  const { ledger, held, fates, publish, ack } = relayWith();
+  publish('earlier', 'stored');
+  for (const name of ['a', 'b', 'c']) held.set(name, ledger.count);
+  publish('same', 'refused');
+  publish('same', 'stored');
+  publish('c', 'stored');
+  await ack('a', 'b', 'c');
+  expect(fates).toEqual({ a: 'kept', b: 'kept', c: 'kept' });
+});
+
+it.each(['no retry comes', 'the connection closes'])('keeps a waiting message when %s', async (end) => {
+  const { clock, ledger, fates, publish, ack } = relayWith('a', 'b');
+  publish('a', 'refused');
+  await ack('a');
+  if (end === 'no retry comes') clock.advance(RETRY_LIMITS.waitMs);
+  else ledger.endWaits();
+  expect(fates).toEqual({ a: 'kept' });
+});
+
+it('keeps the messages for good if it awaits too many retries', async () => {
+  const { fates, publish, ack } = relayWith('a');
+  for (const outcome of ['refused', 'stored'] as const)
+    for (let i = 0; i <= RETRY_LIMITS.publishesMax; i++) publish(String(i), outcome);
+  await ack('a');
+  expect(fates).toEqual({ a: 'kept' });
+});
