@@ -3,6 +3,7 @@ import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { Address, Connector } from '../../connectors/kit/connector.ts';
 import type { BodyDecoder } from '../../connectors/kit/decoding/body-decoder.ts';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import { WITHOUT_RULES } from '../../core/access/authority.ts';
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { OwnBroker } from '../../core/own-broker.ts';
 import type { MessageEvents } from '../../core/ports/observer.ts';
@@ -170,6 +171,6 @@ async function decodersOf(
   clientId: string | undefined,
 ): Promise<readonly BodyDecoder[]> {
   // The node that has the searcher's connection checks each result again, with its host.
-  const client = clientId === undefined ? undefined : served.gate.clientOf(clientId, NO_HOST);
+  const client = clientId === undefined ? WITHOUT_RULES : served.gate.clientOf(clientId, NO_HOST);
   return (await node.openResources()).decodersFor(client);
 }

@@ -1,5 +1,5 @@
+import { isIdentified, WITHOUT_RULES, type Authority } from '../../core/access/authority.ts';
 import type { DescFile, DescService } from '@bufbuild/protobuf';
-import type { Client } from '../../core/access/gatekeeper.ts';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.ts';
 import type { DeclarationStep } from '../kit/declaration-steps.ts';
 import { resourceSteps } from '../kit/resources/declarations.ts';
@@ -101,7 +101,7 @@ function createServices(context: ServerContext, config: GcpConfig, hasNamespaces
     events: context.events,
     faults: context.faults,
     placement,
-    client: undefined,
+    client: WITHOUT_RULES,
     clients: context.clients,
     ownPorts: context.ownPorts,
     memory: context.memory,
@@ -248,8 +248,8 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
   }
 
   /** The services as one client may use them. */
-  #servicesOf(client: Client | undefined): GcpServices {
-    if (client === undefined || !this.#context.clients.hasRules) return this.#services;
+  #servicesOf(client: Authority): GcpServices {
+    if (!isIdentified(client) || !this.#context.clients.hasRules) return this.#services;
     return { ...this.#services, broker: client.broker, brokerWithFaults: client.broker, client };
   }
 

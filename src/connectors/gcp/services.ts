@@ -2,7 +2,7 @@ import type { Clock } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
 import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { Log } from '../../base/log.ts';
-import type { Client } from '../../core/access/gatekeeper.ts';
+import type { Authority } from '../../core/access/authority.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { Placement } from '../../core/ports/placement.ts';
 import type { Faults } from '../../core/faults/faults.ts';
@@ -38,8 +38,8 @@ export interface GcpServices {
   readonly faults?: Faults | undefined;
   /** Undefined when all channels are on this node. */
   readonly placement: Placement;
-  /** The caller, for the access rules. Undefined when there are no rules. */
-  readonly client: Client | undefined;
+  /** The caller, for the access rules. Without rules, it is `WITHOUT_RULES`. */
+  readonly client: Authority;
   readonly clients: Clients;
   readonly ownPorts: OwnPorts;
   readonly memory: MemoryAccount;

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { isIdentified } from '../../core/access/authority.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import { OpenGate } from '../../core/access/gatekeeper.ts';
 import { isInternal, type ChannelName, channelName } from '../../core/channel-name.ts';
@@ -86,11 +87,12 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
 export function runningResources(
   service: Pick<NativeService, 'broker' | 'clock' | 'placement' | 'prefixOf'>,
 ): ConnectorResources {
-  const serviceOf = ({ client = new OpenGate(service.broker).clientOf('', NO_HOST) }: Actor) => ({
-    ...service,
-    client,
-    broker: client.broker,
-  });
+  const serviceOf = (actor: Actor) => {
+    const client = isIdentified(actor.client)
+      ? actor.client
+      : new OpenGate(service.broker).clientOf('', NO_HOST);
+    return { ...service, client, broker: client.broker };
+  };
   const operationsOf = (
     type: 'queues' | 'events_store',
   ): ResourceOperations<v.InferOutput<typeof channelDefinition>> => ({

@@ -27,11 +27,7 @@ export type ReplayGrant = Grant<'copiesLeft' | 'browse' | 'readLog' | 'rewind' |
 export type ManageGrant = Grant<'change' | 'rewind'>;
 
 /** Throws AccessDenied. `client` is undefined when there are no rules, and for the broker's own calls. */
-type Check<Result> = (
-  client: Pick<Client, 'require'> | undefined,
-  kind: ResourceKind,
-  channel: ChannelName,
-) => Result;
+type Check<Result> = (client: Pick<Client, 'require'>, kind: ResourceKind, channel: ChannelName) => Result;
 
 /** Checks a right to one resource, and returns the calls with which an operation reaches the channels behind it. */
 export interface Grants {

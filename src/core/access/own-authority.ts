@@ -1,8 +1,12 @@
 /** The way from `Grants` to the unchecked broker. Session code may not import this file (ADR-0010). */
 import type { OwnBroker } from '../own-broker.ts';
+import { WITHOUT_RULES, type Unchecked } from './authority.ts';
 import type { Granted, Grants } from './grants.ts';
 import type { Access } from './resource.ts';
 import type { Change } from '../registry/types.ts';
+
+/** The broker when it acts for no client, as when it applies its configuration file. */
+export const BROKER_ITSELF: Unchecked = { ...WITHOUT_RULES };
 
 const OWN = Symbol('own broker');
 
@@ -16,7 +20,7 @@ export function createGrants(broker: OwnBroker): Grants {
   const after =
     (access: Access) =>
     (...[client, kind, channel]: Parameters<Grants['toPublish']>): typeof own => {
-      client?.require(kind, access, channel);
+      client.require(kind, access, channel);
       return own;
     };
   const grants: OwnGrants = {

@@ -4,6 +4,7 @@ import {
   type ResourceManager,
 } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Actor, Resource } from '../../connectors/kit/resources/resources.ts';
+import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
@@ -44,7 +45,7 @@ export async function resetOffsets(
 
   const rows: Json<'OffsetReset'>['offsets'][number][] = [];
   for (const id of ids) {
-    const resource = manager.get(reset.topic === undefined ? undefined : actor.client, { kind, id });
+    const resource = manager.get(reset.topic === undefined ? BROKER_ITSELF : actor.client, { kind, id });
     if (!actor.client.sees('log', resource.channel))
       throw refusal('it reads a topic that you may not see. Name a topic.');
     const topic = partitionedTopic(manager, actor.client, resource);

@@ -46,7 +46,7 @@ export function aliasResources(broker: Broker, manager: ResourceManager): Connec
       ],
     }),
   });
-  const brokerOf = ({ client }: Actor): Broker => client?.broker ?? broker;
+  const brokerOf = ({ client }: Actor): Broker => client.broker ?? broker;
   const operations: ResourceOperations<v.InferOutput<typeof definition>> = {
     schema: definition,
     keyFields: ['alias'],

@@ -1,6 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isReserved } from '../../connectors/kit/channel-prefixes.ts';
 import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import { isIdentified, type Authority } from '../../core/access/authority.ts';
+import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { nameOf as userNameOf } from '../../core/access/principal.ts';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
@@ -35,7 +37,7 @@ const ROUTES_MAX = 1_000;
 /** Creates or replaces a route. `client` is undefined for the configuration. Resolves when the route runs and its internal subscription is open. */
 export async function putRoute(
   running: RunningRoutes,
-  client: Client | undefined,
+  client: Authority,
   given: RouteDefinition,
 ): Promise<void> {
   await storeRoute(running.parts, client, given);
@@ -45,15 +47,11 @@ export async function putRoute(
 }
 
 /** Deletes a route with its dead-letter queue. Resolves when its internal subscription is closed. */
-export async function deleteRoute(
-  running: RunningRoutes,
-  client: Client | undefined,
-  name: string,
-): Promise<void> {
+export async function deleteRoute(running: RunningRoutes, client: Authority, name: string): Promise<void> {
   const { broker } = running.parts;
   const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, name);
   if (entry === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
-  if (client !== undefined) requireControl(running.parts, client, entry.value);
+  if (isIdentified(client)) requireControl(running.parts, client, entry.value);
   const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name) } as const;
   await broker.change([{ do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version }, deleteQueue]);
   await running.sync();
@@ -82,7 +80,7 @@ export async function declareRoutes(
         // A step that is repeated runs later, when a client may have changed or deleted those routes.
         gone = gone.flatMap(({ id }) => findRoute(parts.broker.registry, id) ?? []);
         const former = findPredecessor(parts, definition, definitions, gone);
-        await storeRoute(parts, undefined, definition, { former, later });
+        await storeRoute(parts, BROKER_ITSELF, definition, { former, later });
         gone = gone.filter((one) => one !== former);
       };
       return { place: `routes[${i}] (${name})`, apply };
@@ -98,7 +96,7 @@ export async function declareRoutes(
 /** `former` is the stored route that this one continues under a new name, and `later` names the routes that are declared after it. */
 async function storeRoute(
   parts: RouteParts,
-  client: Client | undefined,
+  client: Authority,
   given: RouteDefinition,
   { former, later }: { readonly former?: RouteRecord | undefined; readonly later?: ReadonlySet<string> } = {},
 ): Promise<void> {
@@ -108,8 +106,9 @@ async function storeRoute(
   const before = entry?.value ?? former;
   const formerName = before?.definition.name ?? name;
   // A restart does not resume a declared route that an operator has paused.
-  const isPausedByClient =
-    client === undefined ? given.paused === undefined && before?.isPausedByClient : given.paused;
+  const isPausedByClient = isIdentified(client)
+    ? given.paused
+    : given.paused === undefined && before?.isPausedByClient;
   const definition = {
     ...given,
     name,
@@ -122,14 +121,14 @@ async function storeRoute(
     createdAt: isSameSource ? before.createdAt : clock.now(),
     firstName: before?.firstName ?? former?.definition.name,
     definition,
-    owner: gate.enabled && client !== undefined ? ownerOf(client) : undefined,
-    isDeclared: client === undefined || before?.isDeclared,
+    owner: gate.enabled && isIdentified(client) ? ownerOf(client) : undefined,
+    isDeclared: !isIdentified(client) || before?.isDeclared,
     isPausedByClient: isPausedByClient || undefined,
     ...(before && keptBy(parts, before, definition)),
   };
   // The internal subscriptions of a former source say nothing about the kind of the new one.
   const checked = isSameSource ? record : { ...record, id: '' };
-  if (client !== undefined) {
+  if (isIdentified(client)) {
     requireAccess(parts, client, checked);
     if (before !== undefined) requireControl(parts, client, before);
   }

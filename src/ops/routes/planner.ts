@@ -7,6 +7,7 @@ import type { FilterVerdict } from '../../connectors/kit/resources/route-endpoin
 import type { Prepared } from '../../connectors/kit/portable/writer.ts';
 import { cannotPublish } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Admission } from './admission.ts';
 import type { Growth } from './batch-memory.ts';
@@ -124,7 +125,7 @@ export class Planner {
       const { owner, definition } = this.#record;
       const { gate, manager } = this.#parts;
       decoded = await manager.schemas.toJson(
-        owner === undefined ? undefined : clientOfOwner(gate, owner),
+        owner === undefined ? BROKER_ITSELF : clientOfOwner(gate, owner),
         taken.message,
         { source: taken.stored.channel, isStandard: definition.standardJson === true },
       );

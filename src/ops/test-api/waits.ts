@@ -3,6 +3,7 @@ import type { Clock } from '../../base/clock.ts';
 import { globMatcher } from '../../base/glob.ts';
 import type { MovableClock } from '../../base/movable-clock.ts';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
+import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { OpenGate } from '../../core/access/gatekeeper.ts';
 import type { OpenBroker } from '../../core/broker-types.ts';
 import { channelNameProblem, type ChannelName } from '../../core/channel-name.ts';
@@ -228,7 +229,7 @@ export class Waits {
     return this.whileRunning(signal, async (ended) => {
       const search = new MessageSearch(query, await this.#patternOf(query), store);
       search.conditions.strings.mayParse = !isExact;
-      search.decoders = (await this.#manager()).decodersFor(undefined);
+      search.decoders = (await this.#manager()).decodersFor(BROKER_ITSELF);
       ended.throwIfAborted();
       return new Promise<MessageSearch>((resolve, reject) => {
         let end = Infinity;

@@ -21,6 +21,7 @@ import { Subscriptions } from '../../../src/connectors/gcp/subscriber/subscripti
 import type { Operations } from '../../../src/connectors/gcp/requests/unary.ts';
 import * as pubsub from '../../../src/connectors/gcp/wire/gen/google/pubsub/v1/pubsub_pb.ts';
 import { HOT_CODECS } from '../../../src/connectors/gcp/wire/hot-codecs.ts';
+import { WITHOUT_RULES } from '../../../src/core/access/authority.ts';
 import type { OpenBroker } from '../../../src/core/broker.ts';
 import type { CoreLimits } from '../../../src/core/core-context.ts';
 import { openBroker } from '../../../src/core/broker.ts';
@@ -94,7 +95,7 @@ export class World {
       brokerWithFaults: broker,
       events: new MessageEvents(),
       placement: LOCAL_PLACEMENT,
-      client: undefined,
+      client: WITHOUT_RULES,
       clock,
       ids,
       log: silentLog,

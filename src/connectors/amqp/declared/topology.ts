@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError, type ErrorKind } from '../../../core/errors.ts';
 import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.ts';
 import type { DeclarationStep } from '../../kit/declaration-steps.ts';
@@ -245,17 +246,17 @@ async function clientOf(
   if (behind !== undefined) await behind;
   const prefix = topology.mapping.ruleChannel(name, '');
   // A request that is going to be refused must not leave a virtual host behind.
-  if (topology.vhosts.known(name) === undefined && client?.reaches(prefix) === false)
+  if (topology.vhosts.known(name) === undefined && !client.reaches(prefix))
     client.require('queue', 'manage', prefix);
   // A virtual host of the configuration is stored. Any other exists from its first use, as when a client connects.
   const vhost =
     topology.vhosts.known(name) ??
-    (client === undefined ? await topology.vhosts.create(name) : topology.vhosts.open(name));
-  const access = client === undefined ? FREE_ACCESS : rulesOnly(all);
+    (isIdentified(client) ? topology.vhosts.open(name) : await topology.vhosts.create(name));
+  const access = isIdentified(client) ? rulesOnly(all) : FREE_ACCESS;
   return new InProcessClient({ ...context, access }, vhost, {
-    user: client?.clientId ?? senderId,
-    principal: client?.principal ?? senderId,
-    origin: client?.origin ?? NO_HOST,
+    user: client.clientId ?? senderId,
+    principal: client.principal ?? senderId,
+    origin: client.origin ?? NO_HOST,
     tags: [],
   });
 }

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { isIdentified } from '../../../core/access/authority.ts';
 import { NO_HOST, ACCESSES } from '../../../core/access/resource.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
@@ -116,7 +117,7 @@ function isAdministrator(client: Client): boolean {
 }
 
 function requireAdministrator({ client }: Actor): void {
-  for (const access of ACCESSES) client?.require('queue', access, ALL_OF_AMQP);
+  for (const access of ACCESSES) client.require('queue', access, ALL_OF_AMQP);
 }
 
 function operationsOf(context: AdminContext): ResourceOperations<v.InferOutput<typeof DEFINITION>> {
@@ -125,8 +126,8 @@ function operationsOf(context: AdminContext): ResourceOperations<v.InferOutput<t
       context.topology.vhosts.open(definition.vhost);
       await putShovel(context, {
         ...definition,
-        owner: client && ownerOf(client),
-        origin: client?.origin ?? NO_HOST,
+        owner: isIdentified(client) ? ownerOf(client) : undefined,
+        origin: client.origin ?? NO_HOST,
       });
     } catch (caught) {
       throw caught instanceof InvalidShovel

@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { ResourceOperations } from '../../kit/resources/resources.ts';
 import { runnerOf, servicesOfKey, type Run } from '../shared/calls/in-process-call.ts';
@@ -119,7 +120,7 @@ export function subscriptionOperations(services: SnsContext): ResourceOperations
           AttributeValue,
         });
       // What the configuration declares has no owner.
-      if (actor.client === undefined && record.owner !== undefined)
+      if (!isIdentified(actor.client) && record.owner !== undefined)
         await runIn(services, key)(actor, subscribe, {
           TopicArn: topicArn(config, record.topic),
           Protocol: protocol,

@@ -40,7 +40,7 @@ export function callAsDeclared<C extends AwsContext, T extends Call<C>>(
 ): T {
   const asked = callWith(own);
   const { client } = asked;
-  if (client?.isChecked !== true) return asked;
+  if (!client.isChecked) return asked;
   const broker = withMethods(client.broker, {
     // Access to an archive's log has been checked on its bus.
     logStats: (channel) => own.broker.logStats(channel),

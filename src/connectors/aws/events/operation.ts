@@ -22,7 +22,7 @@ export function changing<C extends AwsContext = AwsContext>(
 }
 
 export function sees({ client }: Call, channel: ChannelName): boolean {
-  return client?.sees('queue', channel) ?? true;
+  return client.sees('queue', channel);
 }
 
 /** The page that `Limit` and `NextToken` ask for. */

@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { unescape } from 'node:querystring';
 import { tryParseBoundedObject } from '../../../base/json-depth.ts';
 import { brokerForCall } from '../shared/access/call-broker.ts';
@@ -94,7 +95,7 @@ export async function optOut(request: InspectionRequest): Promise<void> {
   const key = phoneKey({ ...services, config }, number);
   const asked = { services, service: 'sns', operation: 'OptOutPhoneNumber', input: {}, path: '/' } as const;
   const { client } = request.call;
-  const broker = client === undefined ? services.broker : brokerForCall(client, asked);
+  const broker = isIdentified(client) ? brokerForCall(client, asked) : services.broker;
   await broker.change([{ do: 'put', kind: OPT_OUT_KIND, key, value: {} }]);
   replyJson(request, 200, {});
 }

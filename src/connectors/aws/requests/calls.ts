@@ -1,3 +1,4 @@
+import { isIdentified, WITHOUT_RULES } from '../../../core/access/authority.ts';
 import { UNKNOWN_HOST, type Origin } from '../../../core/access/resource.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import { originOfConnection, originOfSocket } from '../../../transport/net/consumer-connection.ts';
@@ -52,10 +53,10 @@ export class Calls {
     const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
     const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : UNKNOWN_HOST);
-    const client = clients.hasRules ? caller : undefined;
+    const client = clients.hasRules ? caller : WITHOUT_RULES;
     const shared = this.#servicesWith(caller.broker);
     let services = config === shared.config ? shared : { ...shared, config };
-    if (client !== undefined) {
+    if (isIdentified(client)) {
       const asked = { services, service, operation: operation.name, input, path };
       const broker = brokerForCall(client, asked);
       if (broker !== services.broker) services = { ...services, broker };
@@ -84,7 +85,7 @@ export class Calls {
     const { clients } = this.#services;
     const accessKey = this.#signers.accessKeyOf(exchange);
     const senderId = senderOf(accessKey);
-    const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : undefined;
+    const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : WITHOUT_RULES;
     const parts = { client, input, senderId, signed: accessKey !== '', path: pathOf(exchange.url) };
     const call = callAsDeclared(
       this.#servicesIn(config),

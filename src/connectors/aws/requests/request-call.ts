@@ -1,10 +1,10 @@
-import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ForwardedExchange } from '../../kit/forwarding/http.ts';
 import type { HttpExchange } from '../../../transport/http1/exchange.ts';
 import { isSecure } from '../../../transport/net/tls-gate.ts';
 import type { Input } from '../shared/calls/input.ts';
 import type { Call } from '../shared/calls/operation.ts';
 import { originOf, type OwnPlace } from '../shared/urls.ts';
+import type { Authority } from '../../../core/access/authority.ts';
 import type { ConsumerConnection } from '../../../core/ports/observer.ts';
 import { connectionOfRequest } from '../../../transport/net/consumer-connection.ts';
 import type { EndpointContext } from './context.ts';
@@ -31,7 +31,7 @@ export type CallParts = Omit<
  */
 export class RequestCall implements Call<EndpointContext> {
   readonly services: EndpointContext;
-  readonly client: Client | undefined;
+  readonly client: Authority;
   readonly input: Input;
   readonly hasPlainStrings: boolean | undefined;
   readonly senderId: string;

@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { addressRefusal, callRules, type CallRules } from '../../../transport/outgoing/call-rules.ts';
 import type { OwnPorts } from '../../../transport/outgoing/own-ports.ts';
 import type { Call } from './calls/operation.ts';
@@ -10,7 +11,7 @@ export function webhookRules(list: string, ownPorts: OwnPorts): CallRules {
 /** Why a client may not store this endpoint. One that the configuration declares is stored, and waits until its host is allowed. */
 export function endpointRefusal({ services, client, isInProcess }: Call, url: URL): string | undefined {
   const refusal = addressRefusal(url, services.callRules);
-  if (refusal === undefined || isInProcess !== true || client !== undefined) return refusal;
+  if (refusal === undefined || isInProcess !== true || isIdentified(client)) return refusal;
   if (services.config.webhookWarning)
     services.log.warn(`The requests to a declared endpoint will wait, because ${refusal}`, {
       endpoint: url.origin,

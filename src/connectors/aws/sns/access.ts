@@ -112,7 +112,7 @@ export function isUnsubscribeLink(
   { input, signed, client }: Call,
   { linkToken }: SubscriptionRecord,
 ): boolean {
-  if (linkToken === undefined) return !signed && client?.isIsolated !== true;
+  if (linkToken === undefined) return !signed && !client.isIsolated;
   return timingSafeEqual(digestOf('sha256', givenText(input, 'Token')), digestOf('sha256', linkToken));
 }
 

@@ -1,3 +1,5 @@
+import type { Authority } from '../../../core/access/authority.ts';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import {
   create,
   fromJson,
@@ -10,7 +12,6 @@ import {
 import { FieldMaskSchema } from '@bufbuild/protobuf/wkt';
 import { isDeepStrictEqual } from 'node:util';
 import type * as v from 'valibot';
-import type { Client } from '../../../core/access/gatekeeper.ts';
 import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
@@ -37,7 +38,7 @@ import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.ts';
 
 type Declared = Readonly<Record<string, JsonValue>> & { readonly name: string; readonly project?: string };
-type ServicesOf = (client: Client | undefined) => GcpServices;
+type ServicesOf = (client: Authority) => GcpServices;
 
 /** How the API names one kind of resource. Its methods are `create`, `update` and `delete`, followed by `noun`. */
 interface Api {
@@ -77,7 +78,7 @@ export function declarationsOf({ topics, subscriptions, projects }: GcpConfig): 
 
 /** The resources of the running connector. `servicesOf` gives the services as one client may use them. */
 export function runningResources(servicesOf: ServicesOf): ConnectorResources {
-  const { broker, catalog } = servicesOf(undefined);
+  const { broker, catalog } = servicesOf(BROKER_ITSELF);
   const running = withOperations(gcpResources(broker.registry, catalog.projects), brokerErrorOf, {
     'pubsub-topic': {
       operations: operationsOf(servicesOf, TOPICS),
@@ -86,7 +87,7 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
     },
     'pubsub-subscription': { operations: operationsOf(servicesOf, SUBSCRIPTIONS) },
   });
-  const { defaultProject } = servicesOf(undefined).config;
+  const { defaultProject } = servicesOf(BROKER_ITSELF).config;
   const reader = async () => readPortable;
   return withRouteEndpoints(running, {
     'pubsub-subscription': { registryKind: SUBSCRIPTION_KIND, reader },
@@ -110,8 +111,8 @@ export function runningResources(servicesOf: ServicesOf): ConnectorResources {
 function operationsOf(servicesOf: ServicesOf, api: Api): ResourceOperations<Declared> {
   const { noun, collection, message, schema, keyFields } = api;
   const field = noun.toLowerCase();
-  const { projects } = servicesOf(undefined).catalog;
-  const { defaultProject } = servicesOf(undefined).config;
+  const { projects } = servicesOf(BROKER_ITSELF).catalog;
+  const { defaultProject } = servicesOf(BROKER_ITSELF).config;
   const nameOf = (id: string): string => projects.reachableName(defaultProject, collection, id);
   const call = async ({ client }: Actor, method: string, request: object): Promise<unknown> => {
     requireAccess({ client, projects }, method, request);
@@ -126,11 +127,12 @@ function operationsOf(servicesOf: ServicesOf, api: Api): ResourceOperations<Decl
     create: (actor, definition) => call(actor, `create${noun}`, messageOf(api, definition, defaultProject)),
     async update(actor, id, definition) {
       const wanted = messageOf(api, definition, defaultProject);
-      const current = api.current(servicesOf(undefined), nameOf(id));
+      const current = api.current(servicesOf(BROKER_ITSELF), nameOf(id));
       const paths = differingFields(message, definition, wanted, current);
       // Naming the same endpoint again takes over a paused subscription.
       const isOwned =
-        api === SUBSCRIPTIONS && servicesOf(undefined).catalog.subscription(id)?.record.owner !== undefined;
+        api === SUBSCRIPTIONS &&
+        servicesOf(BROKER_ITSELF).catalog.subscription(id)?.record.owner !== undefined;
       if (isOwned && 'pushConfig' in definition && !paths.includes('push_config')) paths.push('push_config');
       if (paths.length === 0) return;
       await call(actor, `update${noun}`, { [field]: wanted, updateMask: create(FieldMaskSchema, { paths }) });

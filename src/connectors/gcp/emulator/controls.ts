@@ -1,3 +1,4 @@
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import type { ConnectorContext } from '../../kit/connector.ts';
 import { status } from '../../../transport/grpc/status-codes.ts';
 import type { HeadRequest } from '../../../transport/http/head-step.ts';
@@ -8,7 +9,7 @@ import { replyError } from '../rest/responses.ts';
 import { DEFINITION_KIND, SCHEMA_KIND } from '../schemas/records.ts';
 import type { GcpServices } from '../services.ts';
 
-const RESET: Actor = { client: undefined, senderId: 'reset' };
+const RESET: Actor = { client: BROKER_ITSELF, senderId: 'reset' };
 
 /** The two POST routes of Google's emulator, by path. They take no credentials, so they refuse where clients need any. */
 export function emulatorControls(

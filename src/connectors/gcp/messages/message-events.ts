@@ -87,7 +87,7 @@ export function reportDroppedByTopic(
 ): void {
   const content = (): MessageContent => publishedContent(message);
   const shared = { at: clock.now(), resource, resourceKind: 'log', messageId } as const;
-  if (events.isObserved) events.report({ ...shared, event: 'published', client: client?.clientId, content });
+  if (events.isObserved) events.report({ ...shared, event: 'published', client: client.clientId, content });
   events.drop('transformed', () => ({ ...shared, reason: "the topic's transform dropped it" }));
 }
 

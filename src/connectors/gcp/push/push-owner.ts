@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { need } from '../../kit/access/declarations.ts';
 import { hasRight, ownerAfterRepeat, ownerFor, type RunAsUser } from '../../kit/delivery/run-as-user.ts';
 import { subscriptionChannel, topicChannel } from '../names/resource-names.ts';
@@ -24,7 +25,7 @@ export function pushOwnerOf(
   before?: SubscriptionInfo,
 ): PushOwner {
   const endpoint = pushConfig?.pushEndpoint ?? '';
-  if (client === undefined || endpoint === '') return { owner: undefined, ownerReadsTopic: undefined };
+  if (!isIdentified(client) || endpoint === '') return { owner: undefined, ownerReadsTopic: undefined };
   if (endpoint === before?.resource.pushConfig?.pushEndpoint)
     return { owner: ownerAfterRepeat(clients, client, pushRunAsUser(before.id, before.record)) };
   const ownerReadsTopic = topicId !== '' && hasRight(client, need('read', 'log', topicChannel(topicId)));

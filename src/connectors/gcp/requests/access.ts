@@ -1,4 +1,4 @@
-import type { Client } from '../../../core/access/gatekeeper.ts';
+import { isIdentified, type Authority } from '../../../core/access/authority.ts';
 import { requireNeeds, type Right } from '../../kit/access/declarations.ts';
 import { hasRight } from '../../kit/delivery/run-as-user.ts';
 import type { Projects } from '../names/projects.ts';
@@ -6,7 +6,7 @@ import { needOn, PUBSUB_ACCESS, type Asked } from './declarations.ts';
 
 /** A client, and the `Projects` that map the names in its requests to channels. */
 interface Caller {
-  readonly client: Client | undefined;
+  readonly client: Authority;
   readonly projects: Projects;
 }
 
@@ -19,5 +19,5 @@ export function requireAccess({ client, projects }: Caller, method: string, requ
 /** Whether the client has this right to the resource. */
 export function may({ client, projects }: Caller, right: Right, name: string): boolean {
   const needed = needOn(projects, right, name);
-  return client === undefined || needed === undefined || hasRight(client, needed);
+  return !isIdentified(client) || needed === undefined || hasRight(client, needed);
 }

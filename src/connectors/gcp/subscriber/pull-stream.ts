@@ -167,7 +167,7 @@ export class PullStream implements CreditHolder, SubscriptionStream {
   }
 
   get #name(): string {
-    return this.#services.client?.clientId ?? 'StreamingPull';
+    return this.#services.client.clientId ?? 'StreamingPull';
   }
 
   #consume(): void {

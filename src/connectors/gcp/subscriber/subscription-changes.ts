@@ -61,7 +61,7 @@ export async function storeSubscription(
     changes.push({ do: 'update-queue', channel, settings: queueSettings(id, subscription) });
   }
   await broker.change(changes);
-  client?.noteChange('UpdateSubscription', channel);
+  client.noteChange('UpdateSubscription', channel);
   await keepLog(services, record.topicId);
   return subscription;
 }

@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import {
@@ -29,23 +30,23 @@ export function runningResources(
     idOf: ({ name }) => name,
     async create({ client }, definition) {
       requireRight({ client, rights: KAFKA_RIGHTS.CreateTopics }, 'topic', definition.name);
-      await topics.create(client?.broker ?? own, {
+      await topics.create(client.broker ?? own, {
         ...definition,
         configs: withoutEmpty(definition.configs ?? {}),
       });
     },
     async update({ client }, name, { partitions, configs }) {
       requireRight({ client, rights: KAFKA_RIGHTS.AlterConfigs }, 'topic', name);
-      await topics.update(client?.broker ?? own, name, (topic) => ({
+      await topics.update(client.broker ?? own, name, (topic) => ({
         // A declared topic to which clients have added partitions must not prevent the next start.
-        partitions: client === undefined ? Math.max(partitions ?? 0, topic.partitions) : partitions,
+        partitions: isIdentified(client) ? partitions : Math.max(partitions ?? 0, topic.partitions),
         configs: withoutEmpty({ ...topic.configs, ...configs }, configs ?? {}),
       }));
     },
     async delete({ client }, { id }, ifEmpty) {
       requireRight({ client, rights: KAFKA_RIGHTS.DeleteTopics }, 'topic', id);
       const topic = findTopic(own.registry, id);
-      if (topic !== undefined) await topics.delete(client?.broker ?? own, topic, ifEmpty);
+      if (topic !== undefined) await topics.delete(client.broker ?? own, topic, ifEmpty);
     },
     // Like DeleteRecords up to the end of each partition, but the records of open transactions stay.
     async purge({ client }, { id, partitions }) {
@@ -55,7 +56,7 @@ export function runningResources(
           'precondition',
           `Cannot purge Kafka topic '${id}': its cleanup.policy does not include delete.`,
         );
-      const { batches } = client?.broker ?? own;
+      const { batches } = client.broker ?? own;
       const counts = (partitions?.() ?? []).map(async (log) => {
         const { start, stable } = (await batches.describe({ channel: log })).offsets;
         return stable > start ? (await batches.trim({ channel: log, before: stable })).start - start : 0;

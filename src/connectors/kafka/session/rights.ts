@@ -1,3 +1,4 @@
+import type { Authority } from '../../../core/access/authority.ts';
 import { AccessDenied, ANY_ACCESS } from '../../../core/access/resource.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
@@ -23,7 +24,7 @@ interface Caller<Who = Client> {
 }
 
 /** Throws AccessDenied unless the client has what its request declares for this item. */
-export function requireRight({ client, rights }: Caller<Client | undefined>, item: Item, name: string): void {
+export function requireRight({ client, rights }: Caller<Authority>, item: Item, name: string): void {
   const needs = rights.each[item];
   if (needs === undefined) throw new Error(`KAFKA_RIGHTS declares no right to the request's ${item}`);
   requireNeeds(client, needs, name);

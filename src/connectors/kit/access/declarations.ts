@@ -1,4 +1,5 @@
 /** What an operation needs and whether it is audited. A protocol's dispatcher enforces it (ADR-0010). */
+import type { Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { Access, ResourceKind } from '../../../core/access/resource.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
@@ -68,11 +69,11 @@ const NO_NEEDS: readonly Need[] = [];
 
 /** Throws AccessDenied, or returns what was needed. `client` is undefined for the broker's own calls. */
 export function requireNeeds<Subject>(
-  client: Client | undefined,
+  client: Authority,
   needs: Needs<Subject> | Nothing,
   subject: Subject,
 ): readonly Need[] {
-  if (client?.isChecked !== true || typeof needs !== 'function') return NO_NEEDS;
+  if (!client.isChecked || typeof needs !== 'function') return NO_NEEDS;
   const needed = needs(subject, client).filter((one) => one !== undefined && one !== false);
   for (const { right, kind, channel } of needed) {
     if (right === 'any') client.requireSight(kind, channel);
@@ -93,12 +94,12 @@ export function meetsNeeds<Subject>(client: Client, needs: Needs<Subject>, subje
 
 /** Throws AccessDenied. For an audited operation, it returns the function that the dispatcher calls when the operation has succeeded. */
 export function authorize<Call>(
-  client: Client | undefined,
+  client: Authority,
   operation: string,
   { needs, audit, detail }: Declaration<Call>,
   call: Call,
 ): (() => void) | undefined {
-  if (client?.isChecked !== true) return undefined;
+  if (!client.isChecked) return undefined;
   const needed = requireNeeds(client, needs, call);
   if (audit !== 'change' && audit !== 'read') return undefined;
   const text = detail ? detail(call) : [...new Set(needed.map(({ channel }) => channel))].join(' ');

@@ -1,3 +1,4 @@
+import type { Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import type { PortableMessage } from '../portable/message.ts';
@@ -74,5 +75,5 @@ export interface SchemaCatalog {
     schemas: { readonly body: SchemaChoice | undefined; readonly key: SchemaChoice | undefined },
   ): Promise<EncodedParts>;
   /** The message with its body and key as JSON, or the same one if it names no schema. Fails with `invalid-argument` if it never can be. */
-  toJson(client: Client | undefined, message: PortableMessage, decoding: Decoding): Promise<DecodedMessage>;
+  toJson(client: Authority, message: PortableMessage, decoding: Decoding): Promise<DecodedMessage>;
 }

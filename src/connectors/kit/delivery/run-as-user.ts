@@ -1,3 +1,4 @@
+import { isIdentified, type Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import { clientOfOwner, isFormerUser, ownerOf } from '../../../core/access/owner.ts';
 import { isPlainName, nameOf } from '../../../core/access/principal.ts';
@@ -45,20 +46,16 @@ export function pauseReason(gate: Gate, runAsUser: RunAsUser | undefined): strin
 }
 
 /** The owner of what a client sets up. */
-export function ownerFor(client: Client | undefined): string | undefined {
-  return client?.isChecked === true ? ownerOf(client) : undefined;
+export function ownerFor(client: Authority): string | undefined {
+  return client.isChecked ? ownerOf(client) : undefined;
 }
 
 /**
  * The owner after a client has named the same destination again. It takes over only what is paused, so that an administrator's
  * routine change does not keep another user's endpoint supplied after that user has left.
  */
-export function ownerAfterRepeat(
-  gate: Gate,
-  client: Client | undefined,
-  runAsUser: RunAsUser,
-): string | undefined {
-  if (client === undefined) return undefined;
+export function ownerAfterRepeat(gate: Gate, client: Authority, runAsUser: RunAsUser): string | undefined {
+  if (!isIdentified(client)) return undefined;
   const takesOver =
     pauseReason(gate, runAsUser) !== undefined && runAsUser.needs.every((one) => hasRight(client, one));
   return takesOver ? ownerFor(client) : runAsUser.owner;

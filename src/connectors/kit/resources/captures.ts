@@ -1,4 +1,4 @@
-import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { Authority } from '../../../core/access/authority.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 
 /** A message that was kept for inspection instead of being sent to a phone, a mailbox or a device. */
@@ -19,6 +19,6 @@ export interface Capture {
 /** A connector's captures. `client` is undefined when there are no access rules. */
 export interface Captures<C extends Capture = Capture> {
   /** The captures that the client may read, oldest first. */
-  list(client: Client | undefined): readonly C[];
+  list(client: Authority): readonly C[];
   remove(captures: readonly C[]): void;
 }

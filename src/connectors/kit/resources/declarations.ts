@@ -1,10 +1,11 @@
 import { isDeepStrictEqual } from 'node:util';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { DeclarationStep } from '../declaration-steps.ts';
 import { deletionWarning, labelOf } from './resource-manager.ts';
 import type { Actor, ConnectorResources, Definition, Resource } from './resources.ts';
 
-const CONFIGURATION: Actor = { client: undefined, senderId: 'configuration' };
+const CONFIGURATION: Actor = { client: BROKER_ITSELF, senderId: 'configuration' };
 
 /** A resource that has to exist. */
 export interface Declaration {

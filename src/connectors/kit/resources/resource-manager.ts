@@ -1,3 +1,5 @@
+import { isIdentified, type Authority } from '../../../core/access/authority.ts';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -48,8 +50,8 @@ export function deletionWarning({ role, usesLog }: Resource): string {
 }
 
 /** Whether the access rules let the client know of the resource. */
-export function isVisible(resource: Resource, client: Client | undefined): boolean {
-  if (client === undefined) return true;
+export function isVisible(resource: Resource, client: Authority): boolean {
+  if (!isIdentified(client)) return true;
   return resource.isVisibleTo?.(client) ?? client.sees(resource.usesLog ? 'log' : 'queue', resource.channel);
 }
 
@@ -97,9 +99,9 @@ export class ResourceManager {
   }
 
   /** The decoders of all connectors. Without a client, they may use every schema. */
-  decodersFor(client: Client | undefined): readonly BodyDecoder[] {
+  decodersFor(client: Authority): readonly BodyDecoder[] {
     return this.#connectors.flatMap(({ decoders = [] }) =>
-      decoders.map((one) => (client && one.forClient?.(client)) ?? one),
+      decoders.map((one) => (isIdentified(client) ? one.forClient?.(client) : undefined) ?? one),
     );
   }
 
@@ -157,7 +159,7 @@ export class ResourceManager {
 
   /** One page of the resources that the client may see, by kind and id. `next` is set when more follow. */
   list(
-    client: Client | undefined,
+    client: Authority,
     { kind, after = '', max }: ResourceQuery,
   ): { readonly resources: readonly Resource[]; readonly next: string | undefined } {
     const collections = (kind === undefined ? this.kinds : [kind]).map((one) => this.collection(one));
@@ -180,11 +182,11 @@ export class ResourceManager {
   }
 
   /** Throws `not-found`, also for a resource that the client may not see. */
-  get(client: Client | undefined, { kind, id }: ResourceKey): Resource {
+  get(client: Authority, { kind, id }: ResourceKey): Resource {
     const resource = this.collection(kind).get(id);
     if (resource !== undefined && isVisible(resource, client)) return resource;
     if (resource !== undefined)
-      client?.noteRefusal(
+      client.noteRefusal(
         { kind: resource.usesLog ? 'log' : 'queue', access: 'read', channel: resource.channel },
         ANY_ACCESS,
       );
@@ -196,8 +198,8 @@ export class ResourceManager {
       const definition = readDefinition(kind, operations, given);
       await operations.create(forSteps(actor), definition);
       const id = operations.idOf(definition) ?? '';
-      actor.client?.noteChange(`create ${kind}`, id);
-      return this.get(undefined, { kind, id });
+      actor.client.noteChange(`create ${kind}`, id);
+      return this.get(BROKER_ITSELF, { kind, id });
     });
   }
 
@@ -219,8 +221,8 @@ export class ResourceManager {
         given[field] = current[field];
       }
       await operations.update(forSteps(actor), key.id, readDefinition(key.kind, operations, given));
-      actor.client?.noteChange(`update ${key.kind}`, key.id);
-      return this.get(undefined, key);
+      actor.client.noteChange(`update ${key.kind}`, key.id);
+      return this.get(BROKER_ITSELF, key);
     });
   }
 
@@ -228,7 +230,7 @@ export class ResourceManager {
     await this.#change(key.kind, (operations) =>
       operations.delete(forSteps(actor), this.get(actor.client, key), ifEmpty),
     );
-    actor.client?.noteChange(`delete ${key.kind}`, key.id);
+    actor.client.noteChange(`delete ${key.kind}`, key.id);
   }
 
   /** Deletes the stored messages of a topic, and returns their number. */
@@ -236,7 +238,7 @@ export class ResourceManager {
     return this.#change(resource.kind, async (operations) => {
       if (operations.purge === undefined) throw notPurgeable(resource);
       const count = await operations.purge(forSteps(actor), resource);
-      actor.client?.noteChange(`purge ${resource.kind}`, resource.id);
+      actor.client.noteChange(`purge ${resource.kind}`, resource.id);
       return count;
     });
   }
@@ -280,7 +282,7 @@ export class ResourceManager {
 
 /** The manager audits a change once, under the resource's kind, so the operation's own steps are not audited. */
 function forSteps(actor: Actor): Actor {
-  return { ...actor, client: actor.client?.withoutChangeNotes() };
+  return { ...actor, client: actor.client.withoutChangeNotes() };
 }
 
 export function notPurgeable(resource: Resource): BrokerError {

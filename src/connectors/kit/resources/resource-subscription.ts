@@ -1,9 +1,10 @@
 import * as v from 'valibot';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { Actor, ConnectorResources, Definition, Resource, ResourceOperations } from './resources.ts';
 import type { RouteEndpoint, InternalSubscription, InternalSubscriptionKey } from './route-endpoints.ts';
 
-const ROUTES: Actor = { client: undefined, senderId: 'route' };
+const ROUTES: Actor = { client: BROKER_ITSELF, senderId: 'route' };
 
 /** A resource that an internal subscription creates. Its definition is in the form of the configuration file. */
 interface InternalSubscriptionPart {

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { describe, expect, it } from 'vitest';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import { channelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { applyOrFail } from '../declaration-steps.ts';
@@ -92,7 +93,7 @@ describe('an update', () => {
       prefixes: [],
       prefixOf: () => undefined,
     });
-    const actor = { client: undefined, senderId: '' };
+    const actor = { client: BROKER_ITSELF, senderId: '' };
     const feed = await manager.create(actor, KIND, FEED);
     await manager.update(actor, feed, { note: 'second' });
     expect(feed.describe().definition).toEqual({ ...FEED, note: 'second' });

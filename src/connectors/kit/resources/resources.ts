@@ -1,4 +1,5 @@
 import type * as v from 'valibot';
+import type { Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -194,8 +195,8 @@ export function linkTo(
 
 /** On whose behalf an operation runs. */
 export interface Actor {
-  /** Whose permissions are checked. Undefined for the broker's own configuration, which may do everything. */
-  readonly client: Client | undefined;
+  /** Whose permissions are checked. The broker's own configuration is applied as `BROKER_ITSELF`. */
+  readonly client: Authority;
   /** Recorded as the sender, where the protocol has one. */
   readonly senderId: string;
 }

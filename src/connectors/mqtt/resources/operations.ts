@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { nameOf } from '../../../core/access/principal.ts';
 import { textAttributes, type PropertyName } from '../../kit/portable/message.ts';
@@ -148,7 +149,7 @@ function retainedOperations(
 
 /** Without access rules, no user's name limits what a resource collects. */
 function creatorOf({ client }: Actor, { parts }: Services): string | undefined {
-  return parts.context.clients.hasRules ? client?.principal : undefined;
+  return parts.context.clients.hasRules ? client.principal : undefined;
 }
 
 function sessionOperations(services: Services): ResourceOperations<SessionDefinition> {
@@ -172,7 +173,7 @@ function sessionOperations(services: Services): ResourceOperations<SessionDefini
           filter,
           "belongs to KubeMQ's mapping, so only a client can subscribe to it",
         );
-      if (client !== undefined) subscriptions.requireAccess(client, filter);
+      if (isIdentified(client)) subscriptions.requireAccess(client, filter);
     }
     const session = await sessions.declare(name, {
       user: user && nameOf(user),
@@ -194,7 +195,7 @@ function sessionOperations(services: Services): ResourceOperations<SessionDefini
     const others = session
       .listSubscriptions()
       .filter(({ filter }) => !given.some((one) => one.filter === filter));
-    if (client !== undefined)
+    if (isIdentified(client))
       await subscriptions.remove(
         session,
         others.map(({ filter }) => filter),
@@ -232,7 +233,7 @@ function shareOperations(services: Services): ResourceOperations<ShareDefinition
       if (group.includes('/')) refuseProblem('share name', group, 'cannot contain a slash');
       requireUsableFilter(sharedFilter(group, filter));
       requireNeeds(actor.client, toManage, shareChannel(group, filter));
-      if (actor.client !== undefined) subscriptions.requireAccess(actor.client, sharedFilter(group, filter));
+      if (isIdentified(actor.client)) subscriptions.requireAccess(actor.client, sharedFilter(group, filter));
       await shares.open({ group, filter, isKept: true, createdBy: creatorOf(actor, services) });
     },
     async delete({ client }, { id, channel }) {

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import { ACCESSES } from '../../../core/access/resource.ts';
 import { retryOnConflict } from '../../../core/registry/conflicts.ts';
@@ -59,12 +60,7 @@ export class Entities {
     this.#context = context;
   }
 
-  async create(
-    client: Client | undefined,
-    kind: EntityKind,
-    path: string,
-    changes: EntityChanges,
-  ): Promise<Entity> {
+  async create(client: Authority, kind: EntityKind, path: string, changes: EntityChanges): Promise<Entity> {
     checkPath(kind, path);
     requireNeeds(client, ENTITY_CHANGE.entity, path);
     const creation = this.#lastCreation.then(() => this.#create(client, kind, path, changes));
@@ -87,12 +83,7 @@ export class Entities {
     }
   }
 
-  async #create(
-    client: Client | undefined,
-    kind: EntityKind,
-    path: string,
-    changes: EntityChanges,
-  ): Promise<Entity> {
+  async #create(client: Authority, kind: EntityKind, path: string, changes: EntityChanges): Promise<Entity> {
     const { ownBroker, clock, ids } = this.#context;
     return retryOnConflict(ownBroker, async () => {
       if (findEntity(ownBroker.registry, path) !== undefined)
@@ -123,13 +114,13 @@ export class Entities {
           { broker: ownBroker, clock },
           { kind: 'servicebus-topic', id: entity.key, channel: entity.channel },
         );
-      client?.noteChange(`create-${kind}`, entity.channel);
+      client.noteChange(`create-${kind}`, entity.channel);
       return entity;
     });
   }
 
   /** A subscription gives its readers the topic's messages, so creating one needs read access to the topic. */
-  #topicToSubscribeTo(client: Client | undefined, path: string): Entity {
+  #topicToSubscribeTo(client: Authority, path: string): Entity {
     requireNeeds(client, ENTITY_CHANGE.topic, path);
     const topic = findEntity(this.#context.ownBroker.registry, path);
     if (topic?.kind !== 'topic') throw entityNotFound(path);
@@ -171,7 +162,7 @@ export class Entities {
   }
 
   /** `before` is absent for a new entity. */
-  #check(client: Client | undefined, entity: Entity, before?: Entity): void {
+  #check(client: Authority, entity: Entity, before?: Entity): void {
     const { authorizationRules } = before?.settings ?? DEFAULT_SETTINGS;
     if (!isDeepStrictEqual(entity.settings.authorizationRules, authorizationRules))
       requireNeeds(client, ENTITY_CHANGE.keys, entity.path);
@@ -189,7 +180,7 @@ export class Entities {
    * Forwarding redirects messages, so a new target needs read access to the source and write access to the target. As in Azure, an
    * existing queue may name itself, and the limit on hops ends the cycle.
    */
-  #checkForwarding(client: Client | undefined, entity: Entity, before: EntitySettings): void {
+  #checkForwarding(client: Authority, entity: Entity, before: EntitySettings): void {
     for (const setting of ['forwardTo', 'forwardDeadLetteredMessagesTo'] as const) {
       const path = entity.settings[setting];
       if (path === '' || path === before[setting]) continue;
@@ -206,7 +197,7 @@ export class Entities {
 
   /** `changesOf` may be called more than once, each time with the current entity. */
   async update(
-    client: Client | undefined,
+    client: Authority,
     path: string,
     changesOf: (entity: Entity) => EntityChanges,
   ): Promise<Entity> {
@@ -231,18 +222,14 @@ export class Entities {
         { do: 'put', kind: ENTITY_KIND, key, value: record, expected: version },
         { do: 'update-queue', channel, settings: queueSettingsOf(record) },
       ]);
-      client?.noteChange(`update-${kind}`, channel);
+      client.noteChange(`update-${kind}`, channel);
       return entity;
     });
     return this.#onEveryNode(path, updating);
   }
 
   /** Deletes the entity with its messages, and a topic with its subscriptions. `isIdle`: fails with `precondition` if a send comes first. */
-  async delete(
-    client: Client | undefined,
-    path: string,
-    { isIdle = false, ifEmpty = false } = {},
-  ): Promise<void> {
+  async delete(client: Authority, path: string, { isIdle = false, ifEmpty = false } = {}): Promise<void> {
     const { ownBroker } = this.#context;
     requireNeeds(client, ENTITY_CHANGE.entity, path);
     await retryOnConflict(ownBroker, async () => {
@@ -267,7 +254,7 @@ export class Entities {
       if (ifEmpty && all.length > DELETIONS_PER_CHANGE) await requireEmpty(ownBroker, subscriptions);
       for (let i = 0; i < all.length; i += DELETIONS_PER_CHANGE)
         await ownBroker.change(all.slice(i, i + DELETIONS_PER_CHANGE).flat());
-      client?.noteChange(`delete-${entity.kind}`, entity.channel);
+      client.noteChange(`delete-${entity.kind}`, entity.channel);
     });
   }
 

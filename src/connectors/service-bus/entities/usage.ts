@@ -1,5 +1,6 @@
 import { expiryTime } from '../../../base/expiry.ts';
 import { periodOf, type Timer } from '../../../base/clock.ts';
+import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { RegistryIndex } from '../../../core/registry/types.ts';
@@ -150,7 +151,7 @@ export class Usage {
       const entity = findEntity(ownBroker.registry, key);
       if (this.#isStopped || entity === undefined || !this.#isIdle(entity)) continue;
       try {
-        await this.#entities.delete(undefined, key, { isIdle: true });
+        await this.#entities.delete(BROKER_ITSELF, key, { isIdle: true });
         log.info('Deleted a Service Bus entity that was idle for its autoDeleteOnIdle', {
           entity: entity.path,
         });

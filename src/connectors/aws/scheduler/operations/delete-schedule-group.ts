@@ -23,7 +23,7 @@ export const deleteScheduleGroup: ServiceOperation = {
     const { key } = requireGroup(call, keyOf(config, readInput(groupNames, call.input).Name));
     if (nameOfKey(key) === DEFAULT_GROUP) throw invalid('The default schedule group cannot be deleted.');
     const schedules = [...broker.registry.scan<ScheduleRecord>(SCHEDULE_KIND, '', scheduleKey(key, ''))];
-    if (call.client?.isIsolated === true)
+    if (call.client.isIsolated)
       await inSlices(schedules, (entry) => {
         requireNeeds(
           call.client,

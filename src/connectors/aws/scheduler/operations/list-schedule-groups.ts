@@ -18,9 +18,7 @@ export const listScheduleGroups: ServiceOperation = {
       from: () => keys.flatMap((key) => findGroup(broker.registry, key) ?? []),
       keyOf: ({ key }) => key,
       includes: ({ key }) =>
-        key.startsWith(prefix) &&
-        isOwnKey(config, key) &&
-        call.client?.sees('queue', groupChannel(key)) !== false,
+        key.startsWith(prefix) && isOwnKey(config, key) && call.client.sees('queue', groupChannel(key)),
     });
     return { ScheduleGroups: items.map((entry) => groupSummary(config, entry)), NextToken: nextToken };
   },

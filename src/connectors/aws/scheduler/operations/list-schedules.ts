@@ -26,7 +26,7 @@ export const listSchedules: ServiceOperation = {
         return (
           isWanted &&
           isOwnKey(config, key) &&
-          call.client?.sees('queue', groupChannel(parts.group)) !== false &&
+          call.client.sees('queue', groupChannel(parts.group)) &&
           isListed(call.client, () => ownedSchedule(config, key, value))
         );
       },

@@ -1,3 +1,4 @@
+import type { Authority } from '../../../../core/access/authority.ts';
 import type { Client } from '../../../../core/access/gatekeeper.ts';
 import { nameOf } from '../../../../core/access/principal.ts';
 import type { ChannelName } from '../../../../core/channel-name.ts';
@@ -39,8 +40,6 @@ export function isolationNeeds(client: Client, owned: Owned | undefined, right: 
 }
 
 /** Whether lists show the resource to a client who sees its topic, bus or group. */
-export function isListed(client: Client | undefined, owned: () => Owned): boolean {
-  return (
-    client?.isIsolated !== true || nonOwnerNeeds(client, owned(), 'any').every((one) => hasRight(client, one))
-  );
+export function isListed(client: Authority, owned: () => Owned): boolean {
+  return !client.isIsolated || nonOwnerNeeds(client, owned(), 'any').every((one) => hasRight(client, one));
 }

@@ -1,3 +1,5 @@
+import { isIdentified } from '../../../../core/access/authority.ts';
+import { BROKER_ITSELF } from '../../../../core/access/own-authority.ts';
 import { BrokerError } from '../../../../core/errors.ts';
 import { authorize } from '../../../kit/access/declarations.ts';
 import type { Actor } from '../../../kit/resources/resources.ts';
@@ -14,7 +16,7 @@ import type { AwsContext } from '../context.ts';
 export function inProcessCall<C extends AwsContext>(services: C, senderId: string, input: Input): Call<C> {
   return {
     services,
-    client: undefined,
+    client: BROKER_ITSELF,
     input,
     senderId,
     signed: true,
@@ -32,7 +34,7 @@ export type Run<C> = (actor: Actor, operation: Operation<C>, input: Input) => Pr
 
 export function runnerOf<C extends AwsContext>(services: C, service: 'sqs' | 'sns'): Run<C> {
   return async ({ client, senderId }, operation, input) => {
-    if (client === undefined) return operation.run(inProcessCall(services, senderId, input));
+    if (!isIdentified(client)) return operation.run(inProcessCall(services, senderId, input));
     const asked = { services, service, operation: operation.name, input, path: '/' };
     const own = { ...services, broker: brokerForCall(client, asked) };
     return runAuthorized(operation, { ...inProcessCall(own, senderId, input), client });

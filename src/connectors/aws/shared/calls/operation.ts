@@ -1,4 +1,4 @@
-import type { Client } from '../../../../core/access/gatekeeper.ts';
+import type { Authority } from '../../../../core/access/authority.ts';
 import type { ConsumerConnection } from '../../../../core/ports/observer.ts';
 import { retryOnConflict } from '../../../../core/registry/conflicts.ts';
 import type { Pieces } from '../../../../transport/http1/pieces.ts';
@@ -11,8 +11,8 @@ import type { AwsContext } from '../context.ts';
 export interface Call<C = AwsContext> {
   /** The part of the context that the operation has asked for, with the caller's region, account and broker. */
   readonly services: C;
-  /** The caller's identity in the access rules. Undefined when there are no rules. */
-  readonly client: Client | undefined;
+  /** The caller's identity in the access rules. Without rules, it is `WITHOUT_RULES`. */
+  readonly client: Authority;
   readonly input: Input;
   /** Every string in the input is ASCII without a quote, backslash or control character. Absent: not known. */
   readonly hasPlainStrings?: boolean | undefined;

@@ -1,4 +1,4 @@
-import type { Client } from '../../../../core/access/gatekeeper.ts';
+import type { Authority } from '../../../../core/access/authority.ts';
 import type { Capture, Captures } from '../../../kit/resources/captures.ts';
 
 /** Beyond either limit, the oldest captures are forgotten. */
@@ -33,9 +33,9 @@ export class CaptureStore implements Captures<SnsCapture> {
     }
   }
 
-  list(client: Client | undefined): readonly SnsCapture[] {
-    return [...this.#sizes.keys()].filter(
-      ({ resource }) => client?.may({ kind: 'queue', access: 'read', channel: resource }) ?? true,
+  list(client: Authority): readonly SnsCapture[] {
+    return [...this.#sizes.keys()].filter(({ resource }) =>
+      client.may({ kind: 'queue', access: 'read', channel: resource }),
     );
   }
 

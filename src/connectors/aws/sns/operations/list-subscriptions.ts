@@ -22,7 +22,7 @@ export const listSubscriptions = operation<TopicContext>({
         keyOf: ({ key }) => key,
         includes: ({ record }) =>
           isOwnKey(config, record.topic) &&
-          call.client?.sees('queue', topicResource(record.topic)) !== false &&
+          call.client.sees('queue', topicResource(record.topic)) &&
           isListed(call.client, () => ownedSubscription(record)),
       },
       call.input,

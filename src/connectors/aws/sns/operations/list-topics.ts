@@ -18,8 +18,7 @@ export const listTopics = operation({
       {
         from: (name: string) => broker.registry.scan(TOPIC_KIND, name, keyOf(config, '')),
         keyOf: ({ key }) => key,
-        includes: ({ key }) =>
-          isOwnKey(config, key) && call.client?.sees('queue', topicResource(key)) !== false,
+        includes: ({ key }) => isOwnKey(config, key) && call.client.sees('queue', topicResource(key)),
       },
       call.input,
     );

@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../../core/access/authority.ts';
 import type { Change } from '../../../../core/registry/types.ts';
 import { SNS_ERRORS } from '../../shared/errors.ts';
 import { topicResource } from '../../shared/access/requirements.ts';
@@ -35,7 +36,7 @@ export const unsubscribe = retriedOperation<SnsContext>({
     if (
       !call.signed &&
       authentication.required &&
-      call.client !== undefined &&
+      isIdentified(call.client) &&
       !isUnsubscribeLink(call, record)
     )
       throw new AwsError(

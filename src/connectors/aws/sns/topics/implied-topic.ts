@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../../core/access/authority.ts';
 import { nameOfKey } from '../../../kit/access/namespaces.ts';
 import { SNS_ERRORS } from '../../shared/errors.ts';
 import { refuseUnlessLenient } from '../../shared/lenience.ts';
@@ -22,7 +23,7 @@ export interface ImpliedTopic {
 export function impliedTopicOf(call: Call<TopicContext>): ImpliedTopic | undefined {
   const { services, input, client } = call;
   // The access rules let a client subscribe without the right to create topics. In the admin API, a missing topic is a mistake.
-  if (client !== undefined || call.connection === undefined) return undefined;
+  if (isIdentified(client) || call.connection === undefined) return undefined;
   const key = resourceKeyOf(call, input, 'TopicArn');
   if (services.topics.find(key) !== undefined) return undefined;
   const point = SNS_POINTS['sns-topic-missing'];

@@ -23,7 +23,7 @@ export const listDeadLetterSourceQueues = operation<QueueContext>({
       {
         from: (name: string) => deadLetterSources(call.services.broker.registry, queue.name, name),
         keyOf: ({ key }) => key,
-        includes: ({ key }) => call.client?.sees('queue', queueChannel(key)) !== false,
+        includes: ({ key }) => call.client.sees('queue', queueChannel(key)),
       },
       paging,
     );

@@ -24,8 +24,7 @@ export const listQueues = operation({
       {
         from: (name: string) => call.services.broker.registry.scan(QUEUE_KIND, name, prefix),
         keyOf: ({ key }) => key,
-        includes: ({ key }) =>
-          isOwnKey(config, key) && call.client?.sees('queue', queueChannel(key)) !== false,
+        includes: ({ key }) => isOwnKey(config, key) && call.client.sees('queue', queueChannel(key)),
       },
       paging,
     );

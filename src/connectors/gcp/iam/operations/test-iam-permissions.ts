@@ -1,3 +1,4 @@
+import { isIdentified } from '../../../../core/access/authority.ts';
 import { create } from '@bufbuild/protobuf';
 import { may } from '../../requests/access.ts';
 import type { GcpServices } from '../../services.ts';
@@ -21,7 +22,7 @@ export function testIamPermissions(
   const { projects } = catalog;
   if (!may({ client, projects }, 'any', resource)) return create(TestIamPermissionsResponseSchema);
   const [collection = ''] = policyKey(catalog, resource).split('/');
-  if (client === undefined) return create(TestIamPermissionsResponseSchema, { permissions });
+  if (!isIdentified(client)) return create(TestIamPermissionsResponseSchema, { permissions });
   return create(TestIamPermissionsResponseSchema, {
     permissions: permissions.filter((permission) => {
       const meaning = meaningOf(collection, permission);

@@ -52,7 +52,7 @@ export async function deleteTopic(services: GcpServices, request: DeleteTopicReq
   }
   changes.push(...forgetPolicy(broker, 'topics', id));
   await broker.change(changes);
-  client?.noteChange('DeleteTopic', topicChannel(id));
+  client.noteChange('DeleteTopic', topicChannel(id));
   // The topic is gone whatever happens here, and the periodic clean-up tries again.
   await deleteLogIfAbandoned(services, id).catch((error: unknown) =>
     log.warn('Failed to delete the log of a deleted Pub/Sub topic', { topic: id, error }),

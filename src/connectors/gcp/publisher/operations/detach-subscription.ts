@@ -28,7 +28,7 @@ export async function detachSubscription(
       throw precondition('This subscription belongs to a route. Pause or delete the route instead.');
     const value = withResource(record, { ...resource, detached: true });
     await broker.change([{ do: 'put', kind: SUBSCRIPTION_KIND, key: id, value, expected: version }]);
-    client?.noteChange('DetachSubscription', queue);
+    client.noteChange('DetachSubscription', queue);
     // The queue behind an alias is another protocol's.
     if (broker.resolve(queue) === queue) {
       await broker.rewind({

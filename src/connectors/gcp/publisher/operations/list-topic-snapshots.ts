@@ -20,7 +20,7 @@ export function listTopicSnapshots(
     {
       from: (first: string) => snapshots.ofTopic(id, record.createdAt, first),
       keyOf: (info) => info.id,
-      includes: (info) => client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+      includes: (info) => client.sees('queue', `gcp.snapshot.${info.id}` as ChannelName),
     },
     request,
   );

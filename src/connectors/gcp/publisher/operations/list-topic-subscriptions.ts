@@ -19,8 +19,7 @@ export function listTopicSubscriptions(
     {
       from: (first: string) => catalog.subscriptionsOf(id, first),
       keyOf: (info) => info.id,
-      includes: (info) =>
-        !info.resource.detached && client?.sees('queue', subscriptionChannel(info.id)) !== false,
+      includes: (info) => !info.resource.detached && client.sees('queue', subscriptionChannel(info.id)),
     },
     request,
   );

@@ -19,7 +19,7 @@ export function listTopics(services: GcpServices, request: ListTopicsRequest): L
       keyOf: ({ key }) => key,
       includes: ({ key }) =>
         services.catalog.projects.includes(project, 'topics', key) &&
-        services.client?.sees('log', topicChannel(key)) !== false,
+        services.client.sees('log', topicChannel(key)),
     },
     request,
   );

@@ -75,7 +75,7 @@ function append(services: GcpServices, topic: TopicInfo, batch: PublishBatch): P
   // With the id outside the origin bytes, the core reports events without decoding them.
   const events = outgoingMessages(
     batch,
-    services.events.isObserved ? { clientId: client?.clientId } : undefined,
+    services.events.isObserved ? { clientId: client.clientId } : undefined,
   );
   const size = messagesPerEntry(services, topic);
   const store = (): Promise<unknown> =>

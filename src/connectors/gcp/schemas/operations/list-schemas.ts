@@ -23,7 +23,7 @@ export function listSchemas(
       keyOf: (info) => info.id,
       includes: ({ id }) =>
         catalog.projects.includes(project, 'schemas', id) &&
-        client?.sees('log', `gcp.schema.${id}` as ChannelName) !== false,
+        client.sees('log', `gcp.schema.${id}` as ChannelName),
     },
     request,
   );

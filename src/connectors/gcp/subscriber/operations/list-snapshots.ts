@@ -22,7 +22,7 @@ export function listSnapshots(
       keyOf: (info) => info.id,
       includes: (info) =>
         catalog.projects.includes(project, 'snapshots', info.id) &&
-        client?.sees('queue', `gcp.snapshot.${info.id}` as ChannelName) !== false,
+        client.sees('queue', `gcp.snapshot.${info.id}` as ChannelName),
     },
     request,
   );

@@ -23,7 +23,7 @@ export function listSubscriptions(
       keyOf: ({ key }) => key,
       includes: ({ key }) =>
         services.catalog.projects.includes(project, 'subscriptions', key) &&
-        services.client?.sees('queue', subscriptionChannel(key)) !== false,
+        services.client.sees('queue', subscriptionChannel(key)),
     },
     request,
   );

@@ -34,7 +34,7 @@ export async function pull(
   requireDeliverable(services.config, live.info);
   live.used(clock.now());
   const receiver = {
-    consumer: services.client?.clientId ?? 'Pull',
+    consumer: services.client.clientId ?? 'Pull',
     connection: takingFrom(live.name, call.metadata?.connection?.()),
     isIntermediary: hasTransforms(live.info),
   };

@@ -58,7 +58,7 @@ export async function seek(
     .catch(explainLimit);
   live.held.releaseAll();
   live.used(now);
-  client?.noteChange('Seek', live.name);
+  client.noteChange('Seek', live.name);
   if (direct !== '') await restoreDirectMessages(broker, info, direct);
   return create(SeekResponseSchema);
 }

@@ -1,5 +1,7 @@
 // Everything here is cheap to load. The codecs and the client of an external registry are imported at their first use.
 import { SystemClock } from '../../../../base/clock.ts';
+import { isIdentified, type Authority } from '../../../../core/access/authority.ts';
+import { BROKER_ITSELF } from '../../../../core/access/own-authority.ts';
 import type { Client } from '../../../../core/access/gatekeeper.ts';
 import type { Broker } from '../../../../core/broker-api.ts';
 import { BrokerError } from '../../../../core/errors.ts';
@@ -71,11 +73,11 @@ class RegistryCatalog implements SchemaCatalog {
 
   get bodyDecoder(): BodyDecoder {
     const forClient = (client: Client): BodyDecoder => this.#decoderFor(client).bodyDecoder;
-    return Object.assign(this.#decoderFor(undefined).bodyDecoder, { forClient });
+    return Object.assign(this.#decoderFor(BROKER_ITSELF).bodyDecoder, { forClient });
   }
 
   toJson(
-    client: Client | undefined,
+    client: Authority,
     message: PortableMessage,
     { source, isStandard }: Decoding,
   ): Promise<DecodedMessage> {
@@ -133,10 +135,10 @@ class RegistryCatalog implements SchemaCatalog {
     return { body: value, properties: { ...others, 'key-base64': encoded.toString('base64') } };
   }
 
-  #decoderFor(client: Client | undefined): RecordDecoder {
+  #decoderFor(client: Authority): RecordDecoder {
     const codecOf: FindCodec = (id) => {
       const found = this.#codecs.get(id);
-      if (client === undefined || client.sees('log', REGISTRY_CHANNEL)) return found;
+      if (!isIdentified(client) || client.sees('log', REGISTRY_CHANNEL)) return found;
       const guard = (codec: Awaited<typeof found>): typeof found => {
         const isAllowed = 'failure' in codec && codec.failure !== 'invalid' ? true : this.#sees(client, id);
         const choose = (allowed: boolean): typeof codec => (allowed ? codec : FORBIDDEN);
