@@ -34,7 +34,7 @@ import { ownerOf } from '../../core/access/owner.ts';
 
 const ROUTES_MAX = 1_000;
 
-/** Creates or replaces a route. `client` is undefined for the configuration. Resolves when the route runs and its internal subscription is open. */
+/** Creates or replaces a route. The configuration does it as `BROKER_ITSELF`. Resolves when the route runs and its internal subscription is open. */
 export async function putRoute(
   running: RunningRoutes,
   client: Authority,

@@ -19,7 +19,7 @@ import { portableWriter, readPortable } from '../records/portable.ts';
 import { KAFKA_RIGHTS } from '../session/declarations.ts';
 import { requireRight } from '../session/rights.ts';
 
-/** The resources with the operations that change them. The configuration acts without a client, through `own`. */
+/** The resources with the operations that change them. The configuration acts as `BROKER_ITSELF`, through `own`. */
 export function runningResources(
   { ownBroker: own, clock, ids }: ServerContext,
   shared: Shared,

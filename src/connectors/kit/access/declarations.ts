@@ -67,7 +67,7 @@ export const FILTERED: Nothing = nothing('It leaves out what the client has no r
 
 const NO_NEEDS: readonly Need[] = [];
 
-/** Throws AccessDenied, or returns what was needed. `client` is undefined for the broker's own calls. */
+/** Throws AccessDenied, or returns what was needed. */
 export function requireNeeds<Subject>(
   client: Authority,
   needs: Needs<Subject> | Nothing,

@@ -98,7 +98,7 @@ export class ResourceManager {
     return new ResourceManager(await Promise.all(connectors), this, this.#placement);
   }
 
-  /** The decoders of all connectors. Without a client, they may use every schema. */
+  /** The decoders of all connectors. They use the schemas that `client` may see. */
   decodersFor(client: Authority): readonly BodyDecoder[] {
     return this.#connectors.flatMap(({ decoders = [] }) =>
       decoders.map((one) => (isIdentified(client) ? one.forClient?.(client) : undefined) ?? one),

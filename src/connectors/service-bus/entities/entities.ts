@@ -48,7 +48,7 @@ export function mayUseKeys(client: Client, { channel }: Entity): boolean {
   return ACCESSES.every((access) => client.may({ kind: 'queue', access, channel }));
 }
 
-/** Creates, changes and deletes entities. Each method checks the client's access rules; without a client, the broker itself acts. */
+/** Creates, changes and deletes entities. Each method checks the client's access rules. */
 export class Entities {
   readonly #config: ServiceBusConfig;
   readonly #context: ServerContext;
