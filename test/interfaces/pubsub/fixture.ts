@@ -1,6 +1,7 @@
 import { create, toBinary, fromBinary, type MessageInitShape } from '@bufbuild/protobuf';
 import * as v from 'valibot';
 import { ManualClock } from '../../../src/base/clock.ts';
+import { MemoryAccount } from '../../../src/base/memory/account.ts';
 import { silentLog } from '../../../src/base/log.ts';
 import { gcpConfigSchema, type GcpConfig } from '../../../src/connectors/gcp/config.ts';
 import { noExtensions } from '../../../src/connectors/gcp/extensions.ts';
@@ -97,6 +98,7 @@ export class World {
       placement: LOCAL_PLACEMENT,
       client: WITHOUT_RULES,
       clock,
+      memory: new MemoryAccount(clock),
       ids,
       log: silentLog,
       strict: new StrictMode(false, silentLog),
