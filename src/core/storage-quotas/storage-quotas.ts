@@ -1,6 +1,6 @@
 import { isInternal, type ChannelName } from '../channel-name.ts';
 import { BrokerError } from '../errors.ts';
-import { Tally, type StorageQuota } from './tally.ts';
+import { refusesMoves, Tally, type StorageQuota } from './tally.ts';
 
 /** Number of channels whose quotas are cached. A full cache is cleared. */
 const CACHED_CHANNELS_MAX = 10_000;
@@ -95,6 +95,15 @@ export class StorageQuotas {
       );
     }
     return undefined;
+  }
+
+  /** Like `refusalOf`, for copies that the broker makes of what it has accepted. A quota refuses them only from twice its limit. */
+  refusalOfCopies(targets: readonly { readonly channel: ChannelName }[]): BrokerError | undefined {
+    if (!this.all.some(refusesMoves)) return undefined;
+    return this.refusalAmong(
+      targets.map(({ channel }) => channel),
+      (channel) => this.reachedBy(channel).filter(refusesMoves),
+    );
   }
 
   /** Begins to count for a holder, from zero. */

@@ -12,8 +12,8 @@ import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 const FULL = LARGE + LARGE;
 const storage = [
   ...quotasFor(['fanned', 'commit', 'later', 'unbound', 'rejects', 'cycle', 'shovelled', 'inner', 'timed']),
-  ...quotasFor(['origin', 'goal', 'copied']),
-  ...['kept', 'bridged'].map((name) => ({ name, channels: [`mqtt.${name}/#`], bytes: QUOTA_BYTES })),
+  ...quotasFor(['origin', 'goal', 'copied', 'behind']),
+  ...['kept', 'bridged', 'wills'].map((name) => ({ name, channels: [`mqtt.${name}/#`], bytes: QUOTA_BYTES })),
 ];
 const warn = vi.fn();
 const log: Log = { ...silentLog, warn, child: () => log };
@@ -102,6 +102,14 @@ it.each(['later', 'unbound'])(
     await expect.poll(() => ready(name)).toBe(1);
   },
 );
+
+it('refuses a delayed message for a queue whose quota is used up', async () => {
+  const { channel, send } = await amqp('behind');
+  await channel.assertExchange('slow', 'x-delayed-message', { arguments: { 'x-delayed-type': 'fanout' } });
+  await channel.bindQueue('behind', 'slow', '');
+  await send('behind', FULL);
+  expect(await send('', 'a', 'slow', { headers: { 'x-delay': 1000 } })).toBe(false);
+});
 
 it('stores a dead letter under a full quota', async () => {
   const { channel, send } = await amqp('rejects-dead');
@@ -226,6 +234,23 @@ it('counts retained messages, and lets a client delete them', async () => {
   await retain('kept/a', '');
   expect(await usedBytes(server(), 'kept')).toBe(0);
   await retain('kept/b', 'b');
+});
+
+it("stores no will and no retained message in a session's queue beyond twice the limit", async () => {
+  const session = { clientId: 'heir', clean: false, properties: { sessionExpiryInterval: 3600 } };
+  const sender = await mqtt();
+  await sender.publishAsync('retained/a', 'a', { qos: 1, retain: true });
+  const absent = await mqtt(session);
+  await absent.subscribeAsync('wills/#', { qos: 1 });
+  await absent.endAsync();
+  await sender.publishAsync('wills/a', FULL + FULL, { qos: 1 });
+  (await mqtt({ will: { topic: 'wills/b', payload: 'will', qos: 1 } })).stream.destroy();
+  await expect.poll(() => JSON.stringify(warn.mock.calls)).toContain('Failed to publish an MQTT will');
+
+  const heir = await mqtt({ ...session, clientId: 'other', customHandleAcks: () => undefined });
+  const retained = new Promise((done) => heir.once('message', (_topic, _body, { qos }) => done(qos)));
+  await heir.subscribeAsync(['wills/none', 'retained/#'], { qos: 1 });
+  expect(await retained).toBe(0);
 });
 
 it('counts an absent MQTT session for its filter, also for publishes to the exchange', async () => {

@@ -133,7 +133,7 @@ export class Publisher {
     const routed = this.router.route(publish, read);
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.router.delayQueue(publish, read, routed) ?? routed);
-    const refusal = quotaRefusalOf(this.#host, publish, queues, queues !== routed);
+    const refusal = quotaRefusalOf(this.#host, publish, queues, routed);
     if (refusal !== undefined)
       return refuseForQuota(this.#host, channel, { publish, read, body, observed: undefined }, refusal);
     const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;

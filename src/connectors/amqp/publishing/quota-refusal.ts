@@ -9,19 +9,25 @@ import type { BatchesHost } from './batches.ts';
 import type { Published } from '../tracing/publish-events.ts';
 import type { Refusal } from '../../../transport/publishes/publish-ledger.ts';
 
-/** The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. */
+/**
+ * The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. `queues` is
+ * `routed`, or the delay queue in which the publish waits first.
+ */
 export function quotaRefusalOf(
   host: BatchesHost,
   { args }: PublishMethod,
   queues: readonly Queue[],
-  isForDelayQueue: boolean,
+  routed: readonly Queue[],
 ): BrokerError | undefined {
   const quotas = host.clients.storageQuotas;
   if (quotas === undefined || host.isMoving !== undefined) return undefined;
   const { broker, topology, vhost } = host;
   const refusal = quotas.refusalOf(queues);
   if (refusal !== undefined) return refusal;
-  if (isForDelayQueue) {
+  if (queues !== routed) {
+    // When the delay ends, nobody can be refused any more.
+    const later = quotas.refusalOf(routed);
+    if (later !== undefined) return later;
     // All exchanges of the virtual host share that queue, so a quota for some of them does not count it.
     const { channel } = queues[0] as Queue;
     const ofExchange = quotas.covering(channelOf(topology.mapping, vhost.name, args.exchange));

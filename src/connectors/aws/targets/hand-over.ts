@@ -13,7 +13,7 @@ import { undeliverableReason } from '../event-model/deliverable.ts';
 import { sendsOf, type Copies } from '../../kit/portable/writer.ts';
 import type { QueueContext } from '../sqs/queues/queue-registry.ts';
 import type { AwsContext } from '../shared/context.ts';
-import { canReach } from '../shared/reach.ts';
+import { canReach, wouldRefuse } from '../shared/reach.ts';
 import { isTransient } from '../shared/errors.ts';
 
 const TARGETS_PER_STEP = 1_000;
@@ -117,10 +117,13 @@ function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | 
       ? queueMessage(services, one, key, { last })
       : undefined;
   if (message === undefined || 'kind' in message) return planOf(one, undefined);
+  const planned = planOf(one, message);
+  const quotas = services.clients.storageQuotas;
+  if (quotas === undefined || quotas.full().length === 0) return planned;
   // A schedule has no client that a full quota could reject. Its payload waits in the delivery queue, so that other schedules still fire.
-  const mustWait =
-    one.scheduledAt !== undefined && services.clients.storageQuotas?.refusalOf([message]) !== undefined;
-  return planOf(one, mustWait ? undefined : message);
+  const mustWait = one.scheduledAt !== undefined && quotas.refusalOf([message]) !== undefined;
+  // A payload that its queue refuses would go there too, when it is too late for that queue's quota to refuse the sender.
+  return mustWait || wouldRefuse(services.broker, planned) ? planOf(one, undefined) : planned;
 }
 
 function planOf(handOver: HandOver, direct: OutgoingMessage | undefined): Planned {

@@ -155,9 +155,9 @@ export class Publisher {
     }
     const messages = queued?.list() ?? [];
     for (const copy of bridged?.messages ?? []) messages.push(copy);
-    // A route's own send is checked by the core. A will comes once for each connection, so it may pass.
-    const isChecked = writer === this.#parts.writer && publication.toExchange !== 'if-possible';
-    const refusal = !isChecked ? undefined : this.#roomRefusal(publication, messages, bridged);
+    // A route's own send is checked by the core.
+    const refusal =
+      writer === this.#parts.writer ? this.#roomRefusal(publication, messages, bridged) : undefined;
     if (refusal !== undefined) {
       done(refusal);
       return;
@@ -169,13 +169,16 @@ export class Publisher {
   }
 
   #roomRefusal(
-    { message, fromInbox }: Publication,
+    { message, fromInbox, toExchange }: Publication,
     copies: readonly OutgoingMessage[],
     bridged: BridgedCopies | undefined,
   ): BrokerError | undefined {
+    const quotas = this.#parts.context.storageQuotas;
+    // A will was accepted with its connection, so only twice a quota makes it wait.
+    if (toExchange === 'if-possible')
+      return quotas?.refusalOfCopies([...copies, ...(bridged?.appends ?? [])]);
     const lowMemory = ownBrokerOf(this.#parts).memoryRefusal(copies);
     if (lowMemory !== undefined) return new BrokerError('unavailable', lowMemory);
-    const quotas = this.#parts.context.storageQuotas;
     // The exchange has asked the quotas before it confirmed a message of the inbox.
     if (quotas === undefined || fromInbox !== undefined || quotas.full().length === 0) return undefined;
     // A session also counts for its other filters, whose quotas must not refuse this topic.
@@ -261,7 +264,8 @@ export class Publisher {
     const now = context.clock.now();
     const trace = this.#traceOf(message, note.id, now);
     const qos = qosFor(message, subscription);
-    if (qos === 0) {
+    // Over its quota, the session stores no copy. Closing its connection instead would keep it from emptying its queue.
+    if (qos === 0 || context.storageQuotas?.refusalOfCopies([subscriber]) !== undefined) {
       const refusal = link.sendDirect(new DirectCopy(message, now), true, subscriptionIds);
       this.#noteDirect(subscriber, refusal, trace);
       return;

@@ -42,6 +42,7 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
   for (;;) {
     const first = state.runs.find(awaitsDeadLetter)?.first;
     if (first === undefined) return;
+    if (isOverQuota(parts, source)) return;
     const before = state.within(first, first + STEP.offsets).findLast(awaitsDeadLetter)?.end ?? first;
     const request = { channel: log.name, offset: first, before, maxBytes: STEP.bytes };
     const page = await readPage(parts, log, { ...request, atLeastOne: true, committedOnly: false });
@@ -69,6 +70,15 @@ export async function storeDeadLetters(parts: DeadLetterParts, source: DeadLette
     }
     await slice.next();
   }
+}
+
+/** Asked before the records are read, because the window's timer tries again until the quota has room. */
+function isOverQuota({ admission }: DeadLetterParts, { log, name, hooks }: DeadLetterSource): boolean {
+  const target = hooks.deadLetterTarget(log.name, name);
+  return (
+    'log' in target &&
+    admission.quotaRefusal(FORMS['window-dead-letter'], [{ channel: target.log }]) !== undefined
+  );
 }
 
 function describeDeadLetter(

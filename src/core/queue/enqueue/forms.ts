@@ -199,7 +199,10 @@ export const FORM_RULES = {
     ...TRANSFER,
     alarm: instead('while-room', 'The window cannot advance until they are stored.'),
     largeHolder: NO_SENDER,
-    quota: instead('skip', 'Dead letters are stored at a quota, as those of queues are.'),
+    quota: instead(
+      'up-to-twice',
+      'They are stored at a quota as those of queues are, but their source stays in its log.',
+    ),
     remoteRoom: NO_SENDER,
     deletion: instead('skip', 'It reaches queues only as the subscribers of a log.'),
     logRules: NO_SENDER,

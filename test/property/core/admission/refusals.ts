@@ -124,6 +124,8 @@ function deletion(fails: boolean): Pick<Refusal, 'prepare' | 'impose' | 'meanwhi
 const PASSES_ALARM = { ...REFUSES, 'while-room': 'stored', 'own-check': 'stored' } as const;
 const AT_QUOTA = { ...REFUSES, 'per-message': 'refused', multiplied: 'stored' } as const;
 
+const NAME_NO_SOURCE = new Set(['shovel', 'window-dead-letter']);
+
 const ONE_PLACE = { maxLength: 1 };
 const PASSES_ON = {
   ...ONE_PLACE,
@@ -245,7 +247,10 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
     "the target's quota": {
       metered: [TARGET],
       impose: useQuota(1),
-      expected: { ...AT_QUOTA, 'up-to-twice': (way) => (way.formName === 'shovel' ? 'stored' : 'refused') },
+      expected: {
+        ...AT_QUOTA,
+        'up-to-twice': (way) => (NAME_NO_SOURCE.has(way.formName) ? 'stored' : 'refused'),
+      },
     },
     'a quota of the source and the target': {
       metered: [SOURCE, TARGET],

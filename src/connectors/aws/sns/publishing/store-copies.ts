@@ -15,7 +15,7 @@ import type { PublishContext } from './context.ts';
 import { reportCopyDrop } from './publish-events.ts';
 import type { Subscription } from '../subscriptions/subscription.ts';
 import { queueChannel } from '../../shared/names.ts';
-import { canReach } from '../../shared/reach.ts';
+import { canReach, wouldRefuse } from '../../shared/reach.ts';
 import { isTransient } from '../../shared/errors.ts';
 
 const TOGETHER = { form: 'send', together: true } as const;
@@ -29,12 +29,30 @@ export async function storeCopies(
   copies: readonly Planned[],
   slice: Slice,
 ): Promise<void> {
+  requireDeadLetterQuotas(services, copies);
   const fanOut = {
     copies,
     build: (part: readonly Planned[]) => buildCopies(services, part),
     options: TOGETHER,
   };
   await handleRefused(services, grant, copies, await storeFanOut(services, grant, fanOut, slice));
+}
+
+/** Throws if a copy would become a dead letter under a full storage quota. Afterwards it is too late to refuse the publish. */
+function requireDeadLetterQuotas(
+  { broker, clients, queues }: PublishContext,
+  copies: readonly Planned[],
+): void {
+  const quotas = clients.storageQuotas;
+  if (quotas === undefined || quotas.full().length === 0) return;
+  const targets = copies.flatMap((copy) => {
+    const { deadLetterQueue } = copy.subscription;
+    return deadLetterQueue !== undefined && wouldRefuse(broker, copy)
+      ? (queues.find(deadLetterQueue) ?? [])
+      : [];
+  });
+  const refusal = quotas.refusalOf(targets);
+  if (refusal !== undefined) throw refusal;
 }
 
 /**
