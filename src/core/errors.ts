@@ -37,6 +37,7 @@ export type ErrorKind =
  */
 export type ErrorCode =
   | 'fenced'
+  | 'leader-gone'
   | 'message-too-large'
   | 'missing-channel'
   | 'missing-service'

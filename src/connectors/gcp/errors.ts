@@ -65,6 +65,11 @@ export const STREAM_CLOSED = sharedError(
   ),
 );
 
+/** Ends the streams of a subscription whose partition has another leader now. */
+export const SUBSCRIPTION_MOVED = sharedError(
+  new BrokerError('unavailable', STREAM_CLOSED.message, { errorCode: 'leader-gone' }),
+);
+
 /** Its text is Google's, which does not say what kind of resource is missing. */
 export class ResourceNotFound extends BrokerError {}
 

@@ -269,10 +269,11 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
     const pushed = this.#features.drain(graceMs);
     this.#rest.drain();
     for (const end of this.#reflections) end();
+    // The streams of other nodes' clients come first, so that they continue at the next leader.
+    this.#routed.drain();
     // Open streams would otherwise last for the whole grace period. Ending them makes their clients
     // reconnect at once.
     this.#services.subscriptions.endWaits();
-    this.#routed.drain();
     await Promise.all([closed.then(() => this.shared.stop()), pushed]);
   }
 

@@ -54,6 +54,10 @@ class Stream {
     return textsOf(this.messages);
   }
 
+  acknowledge(messages: readonly Received[]): void {
+    if (messages.length > 0) this.#call.write({ ackIds: ackIdsOf(messages) });
+  }
+
   end(): void {
     this.#call.end();
   }
@@ -287,21 +291,24 @@ describe.skipIf(natsMissing !== undefined)(
 
     it('keep pulling and receiving pushes after the partition has moved', async () => {
       const [pulledId, pushedId] = [await subscribed(), await subscribed({ pushConfig: { pushEndpoint } })];
-      const before = new Stream(gateway, pulledId);
-      for (const id of [pulledId, pushedId]) await publish(gateway, id, ['before']);
-      await before.texts(1);
+      const stream = new Stream(gateway, pulledId);
+      await publish(gateway, pulledId, numbers(500));
+      await publish(gateway, pushedId, ['before']);
+      await stream.texts(500);
       await eventually(() => pushed(pushedId).length === 1);
+      // The stream stays open, and its acknowledgements count wherever the move finds them.
+      const held = [...stream.messages];
+      const acknowledging = setInterval(() => stream.acknowledge(held.splice(0, 1)), 2);
       await thirdNode().stop(1000);
-      expect(await before.failed).toMatchObject({ code: status.UNAVAILABLE });
-      const after = new Stream(gateway, pulledId);
+      clearInterval(acknowledging);
       for (const id of [pulledId, pushedId]) await publish(gateway, id, ['after']);
-      expect(await after.texts(1)).toEqual(['after']);
-      // The message leases that the previous leader granted are still valid.
-      await acknowledge(gateway, pulledId, [...before.messages, ...after.messages]);
+      expect(await stream.texts(501)).toEqual([...numbers(500), 'after']);
+      stream.acknowledge([...held, ...stream.messages.slice(500)]);
+      await stream.texts(501);
       expect(cluster.broker.queueStats(subscriptionChannel(pulledId))?.inFlight).toBe(0);
       await eventually(() => pushed(pushedId).length >= 2);
       expect(pushed(pushedId)).toEqual(['before', 'after']);
-      after.end();
+      stream.end();
     });
   },
 );

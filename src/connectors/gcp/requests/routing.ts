@@ -2,6 +2,7 @@ import { ON_CONTROLLER, type RoutingTarget } from '../../../core/ports/placement
 import type { RoutedService, TargetOf } from '../../kit/forwarding/grpc/methods.ts';
 import { subscriptionChannel } from '../names/resource-names.ts';
 import type { Catalog } from '../registry/catalog.ts';
+import { openingRequest } from '../wire/streaming-pull.ts';
 
 /** The partition that stores a subscription's messages. Its leader holds the subscription's in-memory state. */
 export function subscriptionTarget(id: string): RoutingTarget {
@@ -64,6 +65,7 @@ export function gcpRouting(catalog: Catalog): Omit<RoutedService, 'definition' |
     repeatable: REPEATABLE,
     onLeases: ON_LEASES,
     waiting: new Set(['pull']),
+    following: { streamingPull: openingRequest },
     emptyAnswers: { pull: Buffer.alloc(0) },
   };
 }

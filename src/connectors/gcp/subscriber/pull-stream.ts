@@ -139,7 +139,8 @@ export class PullStream implements CreditHolder, SubscriptionStream {
     if (this.#ended) return;
     this.release();
     // Clients open a new stream after STREAM_CLOSED, but give up after the status of a lost lease.
-    this.#call.fail(statusOf(reason === undefined || reason.kind === 'lease-lost' ? STREAM_CLOSED : reason));
+    const status = statusOf(reason === undefined || reason.kind === 'lease-lost' ? STREAM_CLOSED : reason);
+    this.#call.fail({ ...status, errorCode: reason?.errorCode });
   }
 
   /**

@@ -6,7 +6,7 @@ import { afterJump, type Clock } from '../../../base/clock.ts';
 import { Scheduler, Timeouts } from '../../../base/scheduler.ts';
 import type { BrokerError } from '../../../core/errors.ts';
 import { GCP_LIMITS, type GcpConfig } from '../config.ts';
-import { detachedError, notPullable, resourceNotFound } from '../errors.ts';
+import { detachedError, notPullable, resourceNotFound, SUBSCRIPTION_MOVED } from '../errors.ts';
 import type { Catalog } from '../registry/catalog.ts';
 import type { SubscriptionInfo } from '../registry/records.ts';
 import { isPush } from '../registry/subscription-rules.ts';
@@ -279,14 +279,13 @@ export class Subscriptions {
   }
 
   /**
-   * Drops the subscriptions that another node leads now. Their clients open new streams, which are
-   * routed to that node.
+   * Drops the subscriptions that another node leads now. Their streams continue on that node.
    */
   placed(placement: Placement): void {
     for (const live of this.#live.values()) {
       // A subscription that is being deleted is skipped, so that its streams end with NOT_FOUND.
       if (placement.owns({ queue: live.name }) || this.#broker.queueStats(live.name) === undefined) continue;
-      this.#drop(live, undefined);
+      this.#drop(live, SUBSCRIPTION_MOVED);
     }
   }
 

@@ -1,6 +1,8 @@
+import { create, toBinary } from '@bufbuild/protobuf';
 import { ProtobufReader } from '../../../base/protobuf/reader.ts';
 import { tagOf, WIRE_LENGTH, WIRE_VARINT } from '../../../base/protobuf/tags.ts';
 import { readAckIdSpan, type AckIdList } from './acknowledge.ts';
+import { StreamingPullRequestSchema } from './gen/google/pubsub/v1/pubsub_pb.ts';
 
 /** Codec of google.pubsub.v1.StreamingPullRequest. */
 export interface StreamingPullRequestView {
@@ -56,6 +58,31 @@ export function decodeStreamingPullRequest(bytes: Uint8Array): StreamingPullRequ
     else reader.skip(tag);
   }
   return view;
+}
+
+/** The first request of a stream that continues this one: the same subscription and limits, the latest ack deadline, and no ack ids. */
+export function openingRequest(
+  request: StreamingPullRequestView,
+  opening: StreamingPullRequestView | undefined,
+): StreamingPullRequestView {
+  const seconds = request.streamAckDeadlineSeconds;
+  if (opening !== undefined && (seconds === 0 || seconds === opening.streamAckDeadlineSeconds))
+    return opening;
+  const first = opening ?? request;
+  const message = create(StreamingPullRequestSchema, {
+    subscription: first.subscription,
+    streamAckDeadlineSeconds: seconds,
+    clientId: first.clientId,
+    maxOutstandingMessages: int64Of(first.maxOutstandingMessages),
+    maxOutstandingBytes: int64Of(first.maxOutstandingBytes),
+    protocolVersion: int64Of(first.protocolVersion),
+  });
+  return decodeStreamingPullRequest(toBinary(StreamingPullRequestSchema, message));
+}
+
+/** A number near the end of int64's range may have been rounded beyond it. */
+function int64Of(value: number): bigint {
+  return BigInt(Math.min(value, Number.MAX_SAFE_INTEGER));
 }
 
 function readPackedInt32(reader: ProtobufReader, into: number[]): void {

@@ -19,16 +19,8 @@ export const PUBSUB_CASES = [
   on(
     'StreamingPull',
     async (trial) => {
-      const open = () => trial.client.consume(trial.name, { leaseMs: SHORT_LEASE_MS });
-      let stream = await open();
-      // Google ends streams with UNAVAILABLE too, and every library opens them again without telling the application.
-      const poll = () =>
-        stream.take(1, 250).catch(async (error: unknown) => {
-          if (!pubSub.isRetryable(error)) throw error;
-          stream = await open();
-          return [];
-        });
-      (await trial.consumer()).take = poll;
+      const stream = await trial.client.consume(trial.name, { leaseMs: SHORT_LEASE_MS });
+      (await trial.consumer()).take = () => stream.take(1, 250);
       return async () => trial.settle('ack', await trial.hold());
     },
     { isSlow: true },

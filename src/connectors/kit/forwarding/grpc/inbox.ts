@@ -52,10 +52,10 @@ export class Inbox {
     queueMicrotask(() => this.#deliver());
   }
 
-  /** Discards the buffered requests and all later ones. */
-  close(): void {
+  /** Discards all later requests. Returns those that were buffered. */
+  close(): readonly unknown[] {
     this.#isClosed = true;
-    this.#waiting.length = 0;
+    return this.#waiting.splice(0);
   }
 
   #mayDeliver(): boolean {

@@ -34,6 +34,7 @@ export class RoutedCalls {
           isRepeatable: repeatable?.has(name) === true,
           actsOnLeases: onLeases?.has(name) === true,
           emptyAnswer: emptyAnswers?.[name],
+          openingOf: service.following?.[name],
         };
         this.#methods.set(method.path, routed);
         return [name, (call: AnyCall) => this.#route(routed, call)];

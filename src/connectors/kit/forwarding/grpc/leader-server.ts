@@ -32,6 +32,8 @@ export interface LeaderServerOptions {
   readonly methods: ReadonlyMap<string, RoutedMethod>;
   readonly refusal: (caught: unknown) => GrpcStatus;
   readonly reopen: GrpcStatus;
+  /** Like `reopen`, for a stream that another leader can continue. */
+  readonly leaderGone: GrpcStatus;
 }
 
 /** Decodes and runs the gRPC calls that other nodes forward here, and ends streams whose routing target has moved to another leader. */
@@ -49,7 +51,8 @@ export class LeaderServer implements ForwardedHandlers {
   }
 
   leadershipChanged(): void {
-    for (const [call, target] of this.#targets) if (this.#hasMoved(target)) call.cut(this.#options.reopen);
+    for (const [call, target] of this.#targets)
+      if (this.#hasMoved(target)) call.cut(this.#options.leaderGone);
   }
 
   /** Ends the stream when this node stops leading its routing target. */
@@ -60,7 +63,7 @@ export class LeaderServer implements ForwardedHandlers {
 
   drain(): void {
     this.#isDraining = true;
-    for (const call of this.#streams.values()) call?.cut(this.#options.reopen);
+    for (const call of this.#streams.values()) call?.cut(this.#options.leaderGone);
   }
 
   stop(): void {
@@ -146,7 +149,7 @@ export class LeaderServer implements ForwardedHandlers {
 
   #begin(call: ServedStream, { method, refusal }: ServedParts, target: RoutingTarget): void {
     if (this.#isDraining || this.#hasMoved(target)) {
-      call.fail(this.#options.reopen);
+      call.fail(this.#options.leaderGone);
       return;
     }
     this.bind(call, target);

@@ -18,8 +18,14 @@ export type AnyCall = Unary | Subscription | Bidi;
 /** Finds a call's routing target from its first request. If it returns undefined or throws, the call runs where it arrived. */
 export type TargetOf = (request: never) => RoutingTarget | undefined;
 
+/**
+ * Gives the first request with which a stream continues at another leader. It is called for each request of the stream, with its previous
+ * result. The result must have no effect but to open the stream.
+ */
+export type OpeningOf = (request: never, opening: never) => unknown;
+
 export interface RoutingOptions {
-  readonly context: Pick<ConnectorContext, 'placement' | 'identity' | 'log'> & {
+  readonly context: Pick<ConnectorContext, 'placement' | 'identity' | 'log' | 'clock'> & {
     readonly clients?: { readonly hasRules: boolean };
     readonly ownBroker: Pick<ConnectorContext['ownBroker'], 'baseOf' | 'queueStats' | 'logStats'>;
   };
@@ -48,6 +54,8 @@ export interface RoutedService {
   readonly onLeases?: ReadonlySet<string>;
   /** By method name: the answer to a long poll that a drain ends. Without one, the call fails. */
   readonly emptyAnswers?: Readonly<Record<string, unknown>>;
+  /** Bidirectional methods whose streams stay open when their leader changes. The requests that it may not have read are repeated. */
+  readonly following?: Readonly<Record<string, OpeningOf>>;
   /** Methods that are answered locally even while the cluster is unavailable. */
   readonly open?: ReadonlySet<string>;
 }
@@ -59,6 +67,7 @@ export interface RoutedMethod extends MethodDefinition {
   readonly isRepeatable: boolean;
   readonly actsOnLeases: boolean;
   readonly emptyAnswer: unknown;
+  readonly openingOf: OpeningOf | undefined;
 }
 
 export const ROUTED_LIMITS = {
@@ -68,4 +77,6 @@ export const ROUTED_LIMITS = {
   messageOverheadBytes: 64,
   /** Larger messages are split into chunks of this size, and smaller ones share a chunk. */
   chunkBytes: 256 * 1024,
+  /** The pause before a stream is routed again, because the former leader may still be listed as the leader. */
+  followPauseMs: 20,
 } as const;

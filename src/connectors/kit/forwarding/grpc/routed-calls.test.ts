@@ -1,5 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
+import { ManualClock } from '../../../../base/clock.ts';
 import { silentLog } from '../../../../base/log.ts';
 import { channelName } from '../../../../core/channel-name.ts';
 import { BrokerError } from '../../../../core/errors.ts';
@@ -26,6 +27,7 @@ const definition: ServiceDefinition = {
   ask: { path: '/t/ask', kind: 'unary', request: text, response: text },
   follow: { path: '/t/follow', kind: 'server-stream', request: text, response: text },
   talk: { path: '/t/talk', kind: 'bidi', request: text, response: text },
+  stay: { path: '/t/stay', kind: 'bidi', request: text, response: text },
 };
 const LARGE = 'x'.repeat(3 * ROUTED_LIMITS.chunkBytes + 7);
 const UNAVAILABLE = { code: status.UNAVAILABLE };
@@ -78,6 +80,7 @@ type Served = Unary & Bidi & { readonly node: string; readonly heard: string[] }
 async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}, repeatable: string[] = []) {
   const placements = new FakePlacements('far');
   const served: Served[] = [];
+  const clock = new ManualClock();
   const state = { exists: true };
   const broker = { baseOf: channelName, queueStats: () => (state.exists ? {} : undefined) } as never;
   const start = async (node: string): Promise<{ routed: RoutedCalls; handlers: ServiceHandlers }> => {
@@ -91,7 +94,13 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}, rep
       served.push(Object.assign(call, { node, heard }) as Served);
     };
     const routed = new RoutedCalls({
-      context: { placement: placements.placementOf(node), identity, log: silentLog, ownBroker: broker },
+      context: {
+        placement: placements.placementOf(node),
+        identity,
+        log: silentLog,
+        clock,
+        ownBroker: broker,
+      },
       name: 'test',
       metadata: ['carried'],
       refusal: (caught) => ({ ...UNAVAILABLE, details: BrokerError.from(caught).message }),
@@ -99,8 +108,9 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}, rep
     const targetOf = (request: string) => (request === 'nowhere' ? undefined : { queue: channelName('q') });
     const handlers = routed.wrap({
       definition,
-      handlers: { ask: handler, follow: handler, talk: handler },
-      targets: { ask: targetOf, follow: targetOf, talk: targetOf },
+      handlers: { ask: handler, follow: handler, talk: handler, stay: handler },
+      targets: { ask: targetOf, follow: targetOf, talk: targetOf, stay: targetOf },
+      following: { stay: (request: string, opening: string | undefined) => opening ?? `${request} again` },
       waiting: new Set(['ask']),
       repeatable: new Set(repeatable),
       emptyAnswers,
@@ -113,11 +123,11 @@ async function twoNodes(identity: Identity = NO_IDENTITY, emptyAnswers = {}, rep
     const client = Object.assign(new ClientCall(), more);
     const count = served.length;
     nodes[node].handlers[method]?.(client as never);
-    if (method === 'talk') client.emit('data', client.request);
+    if (definition[method]?.kind === 'bidi') client.emit('data', client.request);
     await turns();
     return { client, server: served[count] as Served };
   };
-  return { placements, served, state, nodes, call };
+  return { placements, served, state, nodes, call, clock };
 }
 
 it('leaves the handlers as they are on a single node', () => {
@@ -273,6 +283,42 @@ describe('a stream', () => {
     client.emit('close');
     await turns();
     expect([server.heard, nodes.placements.streamsServed]).toEqual([['first', 'cancelled', 'close'], 0]);
+  });
+
+  it.each<[string, 'near' | 'far', (nodes: Nodes) => void]>([
+    ['its target moves to its own node', 'near', ({ placements }) => placements.moveTo('near')],
+    ['its target moves away from its own node', 'far', ({ placements }) => placements.moveTo('near')],
+    ['the link breaks', 'near', ({ placements }) => placements.breakStreams()],
+  ])('that follows its leader stays open when %s, and loses no request', async (_, node, happen) => {
+    const nodes = await twoNodes();
+    const { client, server } = await nodes.call('stay', {}, node);
+    server.pause();
+    client.emit('data', 'unread');
+    await turns();
+    client.emit('data', 'on its way');
+    happen(nodes);
+    await turns();
+    client.emit('data', 'during the move');
+    client.emit('end');
+    server.write('too late');
+    nodes.clock.advance(ROUTED_LIMITS.followPauseMs);
+    await turns();
+    const next = nodes.served[1]!;
+    next.write('welcome');
+    await turns();
+    expect(server.heard).toEqual(['first', 'cancelled', 'close']);
+    expect(next.heard).toEqual(['first again', 'unread', 'on its way', 'during the move', 'end']);
+    expect([client.written, client.outcome, client.isPaused]).toEqual([['welcome'], undefined, false]);
+  });
+
+  it('that follows its leader repeats its first request itself if a draining leader has refused that', async () => {
+    const { call, nodes, placements, served, clock } = await twoNodes();
+    nodes.far.routed.drain();
+    await call('stay');
+    placements.moveTo('near');
+    clock.advance(ROUTED_LIMITS.followPauseMs);
+    await turns();
+    expect(served.map(({ node, heard }) => [node, ...heard])).toEqual([['near', 'first']]);
   });
 
   it('gives its client what is on the way when that one’s node drains', async () => {

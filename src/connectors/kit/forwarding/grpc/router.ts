@@ -1,3 +1,4 @@
+import { realSleep } from '../../../../base/within.ts';
 import { BrokerError } from '../../../../core/errors.ts';
 import { ON_CONTROLLER, type Placement, type RoutingTarget } from '../../../../core/ports/placement.ts';
 import type { GrpcStatus } from '../../../../transport/grpc/status-codes.ts';
@@ -6,7 +7,15 @@ import { Forwarder } from '../forwarder.ts';
 import { repeatIfInterrupted } from '../repeat.ts';
 import { HeldCall } from './held-call.ts';
 import { LeaderServer } from './leader-server.ts';
-import type { AnyCall, Bidi, RoutedMethod, RoutingOptions, Subscription, Unary } from './methods.ts';
+import {
+  ROUTED_LIMITS,
+  type AnyCall,
+  type Bidi,
+  type RoutedMethod,
+  type RoutingOptions,
+  type Subscription,
+  type Unary,
+} from './methods.ts';
 import { RecordStream } from './record-stream.ts';
 import { decodeStatus, encodeHead, joinRecords, Kind, RecordReader, type CallRecord } from './records.ts';
 import { takingFrom } from '../../../../transport/net/consumer-connection.ts';
@@ -37,6 +46,7 @@ export class Router {
   readonly #forwarder: Forwarder;
   readonly #server: LeaderServer;
   readonly #reopen: GrpcStatus;
+  readonly #leaderGone: GrpcStatus;
   readonly #fields: readonly string[];
 
   constructor(options: RoutingOptions, placement: Placement, methods: ReadonlyMap<string, RoutedMethod>) {
@@ -46,7 +56,15 @@ export class Router {
       options.reopen ??
       options.refusal(new BrokerError('unavailable', 'The stream was closed by the server. Open it again'));
     this.#reopen = reopen;
-    this.#server = new LeaderServer({ routing: options, placement, methods, refusal: this.#refusal, reopen });
+    const leaderGone = (this.#leaderGone = { ...reopen, errorCode: 'leader-gone' });
+    this.#server = new LeaderServer({
+      routing: options,
+      placement,
+      methods,
+      refusal: this.#refusal,
+      reopen,
+      leaderGone,
+    });
     this.#forwarder = new Forwarder(placement, options.name, this.#server);
   }
 
@@ -57,16 +75,35 @@ export class Router {
       return;
     }
     if (isAuthenticated === true && this.#serveAtOnce(method, call)) return;
+    const held =
+      method.kind === 'bidi' ? this.#held(method, call as Bidi) : this.#watched(method, call as Unary);
+    this.#routeWhen(isAuthenticated, method, held);
+  }
+
+  #routeWhen(
+    isAuthenticated: true | Promise<boolean>,
+    method: RoutedMethod,
+    call: PendingCall['call'],
+  ): void {
     const ended = new AbortController();
     call.on('cancelled', () => ended.abort());
     if (method.kind !== 'unary') (call as Bidi).on('close', () => ended.abort());
-    const held =
-      method.kind === 'bidi'
-        ? new HeldCall(call as Bidi, this.#refusal)
-        : this.#watched(method, call as Unary);
-    this.#routePending({ method, call: held, ended }, isAuthenticated).catch((caught: unknown) => {
-      if (!ended.signal.aborted) held.fail(this.#refusal(caught));
+    this.#routePending({ method, call, ended }, isAuthenticated).catch((caught: unknown) => {
+      if (!ended.signal.aborted) call.fail(this.#refusal(caught));
     });
+  }
+
+  #held(method: RoutedMethod, call: Bidi): HeldCall {
+    const { openingOf } = method;
+    const route = (next: HeldCall): void => {
+      const paused = realSleep(this.#options.context.clock, ROUTED_LIMITS.followPauseMs);
+      this.#routeWhen(
+        paused.then(() => true),
+        method,
+        next,
+      );
+    };
+    return new HeldCall(call, { refusal: this.#refusal, following: openingOf && { openingOf, route } });
   }
 
   drain(): void {
@@ -173,7 +210,7 @@ export class Router {
       return false;
     }
     records.send(Kind.head, this.#head(pending, target));
-    const relayed = forwardStream({ method, call, records, broken: this.#reopen });
+    const relayed = forwardStream({ method, call, records, broken: this.#leaderGone });
     // The leader ends the stream. Ending it here would strand the leased messages that are still in transit.
     await this.#forwarder.endOnDrain(relayed, () => records.send(Kind.leaving));
     return true;
@@ -226,13 +263,21 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
   const window = new Window();
   const took = (): void => records.took();
   let isAnswered = false as boolean;
+  /** The requests in `window`, if the stream can continue at another leader. */
+  const untaken: Uint8Array[] = [];
+  const giveBack = (): void => {
+    if (call instanceof HeldCall)
+      call.giveBack(untaken.map((bytes) => method.request.decode(bytes as Buffer)));
+  };
   const take = ({ kind, bytes }: CallRecord): void => {
     if (kind === Kind.message) call.write(method.response.decode(bytes), took);
     else if (kind === Kind.taken) {
       window.taken(bytes);
+      untaken.splice(0, untaken.length - window.size);
       if (call instanceof HeldCall && !window.isFull) call.resume();
     } else {
       isAnswered = true;
+      giveBack();
       if (kind === Kind.end) call.end();
       else call.fail(decodeStatus(bytes));
     }
@@ -245,6 +290,7 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
         const bytes = method.request.encode(request as never);
         records.send(Kind.message, bytes);
         window.sent(bytes);
+        if (method.openingOf !== undefined) untaken.push(bytes);
         if (window.isFull) call.pause();
       });
       call.on('end', () => records.send(Kind.end));
@@ -255,5 +301,7 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
   } catch {
     records.abort();
   }
-  if (!isAnswered) call.cut(broken);
+  if (isAnswered) return;
+  giveBack();
+  call.cut(broken);
 }

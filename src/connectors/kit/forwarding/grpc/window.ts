@@ -10,6 +10,11 @@ export class Window {
   readonly #sent: Sent[] = [];
   #bytes = 0;
 
+  /** The number of messages that the other node has not yet delivered. */
+  get size(): number {
+    return this.#sent.length;
+  }
+
   get isFull(): boolean {
     return this.#bytes > ROUTED_LIMITS.windowBytes;
   }
