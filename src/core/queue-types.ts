@@ -306,6 +306,11 @@ export interface ConsumeRequest extends Receiver {
    * until `sent` resolves. `sent` never rejects.
    */
   readonly onReattach?: (sent: Promise<void>) => void;
+  /**
+   * Set by the cluster, where a requeue takes time. Called at `cancel` if the consumer is served before all others and holds messages. The
+   * queue dispatches nothing until the promise settles, which it must do when the messages that the consumer gives back have arrived.
+   */
+  readonly whenReturned?: (() => Promise<unknown> | undefined) | undefined;
   /** Called when the queue is deleted. No deliveries follow. */
   readonly onCancel: (reason: BrokerError) => void;
 }
@@ -320,7 +325,10 @@ export interface Consumer {
    * but deliveries that are on their way from another node still arrive.
    */
   grant(messages: number, bytes?: number): void;
-  /** Stops dispatch at once. Existing leases stay valid. Idempotent. */
+  /**
+   * Stops dispatch at once. Existing leases stay valid. What the caller requeues in the same tick, and what was on its way to the consumer,
+   * reaches a successor before any later message. Idempotent.
+   */
   cancel(): void;
 }
 

@@ -272,7 +272,8 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
         this.holdings.noteReissued(deliveries);
         request.onDeliveries(deliveries, entry);
       };
-      return controller.broker.consume({ ...request, onDeliveries });
+      const whenReturned = (): Promise<void> => this.consumers.whenReturned(channel);
+      return controller.broker.consume({ ...request, onDeliveries, whenReturned });
     }
     return this.consumers.consume(request, record);
   }

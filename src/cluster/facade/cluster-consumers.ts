@@ -1,19 +1,23 @@
 import type { Clock } from '../../base/clock.ts';
+import { nextTurn } from '../../base/turn.ts';
+import { within } from '../../base/within.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
-import type { Consumer, ConsumeRequest } from '../../core/queue-types.ts';
+import type { Consumer, ConsumeRequest, SettleRequest } from '../../core/queue-types.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { ChannelRecord } from '../catalog/records.ts';
 import type { Coordinator, Member } from '../contract.ts';
 import { pause } from '../held-calls.ts';
 import { LateConsumer } from '../partitions/late-readers.ts';
-import { NotHere } from '../partitions/partition.ts';
+import { HAND_OVER_MS_MAX, NotHere } from '../partitions/partition.ts';
 import { KeptPlace } from './kept-place.ts';
 import type { Holdings } from './holdings.ts';
 import type { Call } from './route.ts';
 
 /** Pause before a consumer tries to attach again after the leader of its queue was unavailable. */
 const CONSUME_RETRY_MS = 100;
+
+const EMPTY_SETTLEMENT: SettleRequest = { tokens: [], settlement: { kind: 'ack' } };
 
 export interface ClusterConsumersParts {
   readonly catalog: Catalog;
@@ -85,6 +89,18 @@ export class ClusterConsumers {
     throw refusal;
   }
 
+  /**
+   * See `ConsumeRequest.whenReturned`. An empty settlement follows this tick's requeues to the leader. Its answer follows the consumer's last
+   * deliveries, which this node requeues as they arrive.
+   */
+  whenReturned(queue: ChannelName): Promise<void> {
+    const { at, clock } = this.#parts;
+    const answered = nextTurn().then(() =>
+      at(queue, async (partition) => void (await partition.settle(EMPTY_SETTLEMENT))),
+    );
+    return within(clock, HAND_OVER_MS_MAX, answered);
+  }
+
   #tracked(
     request: ConsumeRequest,
     { partition }: ChannelRecord,
@@ -95,6 +111,7 @@ export class ClusterConsumers {
     return {
       ...request,
       ...(isIntermediary && { early: false }),
+      whenReturned: () => this.whenReturned(request.channel),
       onDeliveries: (deliveries, bytes) => {
         const [first] = deliveries;
         if (first !== undefined && bytes !== undefined)

@@ -24,6 +24,9 @@ export interface ChannelStats {
 /** How long a leader keeps the places of a node's consumers after that node's claim. */
 export const CONSUMER_RETURN_MS = 2_500;
 
+/** How long a queue waits for the messages of a cancelled consumer to come back, before it serves the next consumer anyway. */
+export const HAND_OVER_MS_MAX = 5_000;
+
 /** What a node's clients hold in one partition. Nodes of other versions read these fields. */
 export interface Claim {
   readonly node: string;

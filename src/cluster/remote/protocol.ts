@@ -27,6 +27,7 @@ export const Ask = {
   // These refer to an existing call, consumer or subscription by its id, and get no answer.
   abort: 13,
   grant: 14,
+  /** With the payload `RETURNS_FOLLOW`, a second `cancel` without it follows when the consumer's messages have been sent back. */
   cancel: 15,
   advance: 16,
   unsubscribe: 17,
@@ -43,6 +44,9 @@ export const Ask = {
   numbered: 26,
   admit: 27,
 } as const;
+
+/** See `Ask.cancel`. Release 0.8.0 neither sends nor reads it, and ignores the second `cancel`. */
+export const RETURNS_FOLLOW = 1;
 
 /** Whether a message of this kind is answered. */
 export function isCall(kind: number): boolean {

@@ -4,7 +4,7 @@ import type { Consumer, ConsumeRequest, Delivery, ReceiveRequest } from '../../c
 import { beginsActive, NotHere, type PlacedConsumeRequest } from '../partitions/partition.ts';
 import { readEvents, type RemoteDelivery } from './answer-codec.ts';
 import type { Attachment, ConsumerListener } from './attachment.ts';
-import { Ask } from './protocol.ts';
+import { Ask, RETURNS_FOLLOW } from './protocol.ts';
 import { leaseMsOf, writeReceive } from './request-codec.ts';
 import type { RemoteConsumeRequest } from './served-consumer.ts';
 import { writeNumber, writeValue } from './values.ts';
@@ -87,7 +87,15 @@ export class RemoteConsumer implements Consumer, ConsumerListener {
   }
 
   cancel(): void {
-    if (this.#leave(false)) this.#attachment.tell(Ask.cancel, this.#id);
+    if (!this.#leave(false)) return;
+    const cancel = (): void => this.#attachment.tell(Ask.cancel, this.#id);
+    const returned = this.#request.whenReturned?.();
+    if (returned === undefined) {
+      cancel();
+      return;
+    }
+    this.#attachment.tell(Ask.cancel, this.#id, (w) => w.u8(RETURNS_FOLLOW));
+    returned.then(cancel, cancel);
   }
 
   deliver(deliveries: RemoteDelivery[], entry: Uint8Array | undefined): void {

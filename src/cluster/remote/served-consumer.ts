@@ -1,9 +1,16 @@
 import type { Clock, Timer } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
+import { within } from '../../base/within.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { BrokerError } from '../../core/errors.ts';
 import type { Consumer, Delivery, LeaseToken, Receiver } from '../../core/queue-types.ts';
-import { beginsActive, NotHere, type ConsumerPlace, type Partition } from '../partitions/partition.ts';
+import {
+  beginsActive,
+  HAND_OVER_MS_MAX,
+  NotHere,
+  type ConsumerPlace,
+  type Partition,
+} from '../partitions/partition.ts';
 import { viewOf } from './answer-codec.ts';
 import { PARTITION_LIMITS } from './limits.ts';
 import { forCaller } from './link.ts';
@@ -99,6 +106,7 @@ export class ServedConsumer {
   #waitsForLink = false;
   #requeued: Promise<unknown> | undefined;
   #isCancelled = false;
+  #returned: Promise<unknown> | undefined;
 
   constructor(host: ConsumerHost, id: number, request: RemoteConsumeRequest) {
     this.#host = host;
@@ -120,6 +128,7 @@ export class ServedConsumer {
         pendingCredit: () => Math.max(this.#messages.kept, 0),
         onDeliveries: (deliveries, entry) => this.#deliver(deliveries, entry),
         onCancel: (reason) => this.#refuse(reason),
+        whenReturned: () => this.#returned && within(host.clock, HAND_OVER_MS_MAX, this.#returned),
       });
     } catch (caught) {
       this.#refuse(forCaller(caught, host.log));
@@ -158,8 +167,10 @@ export class ServedConsumer {
     });
   }
 
-  cancel(): void {
+  /** `returned` resolves when the consumer's messages are back in the queue. Undefined if nobody will say when they are. */
+  cancel(returned: Promise<unknown> | undefined): void {
     this.#isCancelled = true;
+    this.#returned = returned;
     this.#host.consumers.delete(this.#id);
     this.#activePoll?.cancel();
     this.#consumer?.cancel();
@@ -168,7 +179,7 @@ export class ServedConsumer {
   #refuse(reason: BrokerError): void {
     if (this.#isCancelled) return;
     if (reason instanceof NotHere) this.#reportActive();
-    this.cancel();
+    this.cancel(undefined);
     writeError(this.#host.out.begin(Tell.cancelled, this.#id), reason);
     this.#host.out.end();
   }

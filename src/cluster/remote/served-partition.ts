@@ -18,7 +18,7 @@ import { readCommit } from './commit-codec.ts';
 import { TrackedLocks } from '../partitions/tracked-locks.ts';
 import { forCaller, type NodeSession, type SessionListener } from './link.ts';
 import { readMessages } from './outgoing-codec.ts';
-import { Ask, isCall, SessionWriter, Tell, UNANSWERED } from './protocol.ts';
+import { Ask, isCall, RETURNS_FOLLOW, SessionWriter, Tell, UNANSWERED } from './protocol.ts';
 import { readCallNumber, readReceive, readSettle } from './request-codec.ts';
 import { ServedConsumer, type ConsumerHost, type RemoteConsumeRequest } from './served-consumer.ts';
 import { ServedSubscriptions } from './served-subscriptions.ts';
@@ -74,6 +74,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
   readonly #parts: Parts;
   readonly #names = new NamesIn();
   readonly #waits = new NumberMap<AbortController>();
+  /** The cancelled consumers whose messages are on their way back, each with the function that reports their arrival. */
+  readonly #returning = new Map<number, () => void>();
   readonly #receives = new Set<Promise<unknown>>();
   readonly #subscriptions: ServedSubscriptions;
   readonly locks: TrackedLocks;
@@ -281,7 +283,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
       case Ask.grant:
         return this.consumers.get(id)?.grant(readNumber(r), readNumber(r));
       case Ask.cancel:
-        return this.consumers.get(id)?.cancel();
+        this.#cancel(id, !r.done && r.u8() === RETURNS_FOLLOW);
+        return;
       case Ask.abort:
         return this.#waits.get(id)?.abort();
       case Ask.subscribe:
@@ -317,6 +320,18 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     // The constructor registers the consumer in `consumers`.
     if (suspended === undefined) new ServedConsumer(this, id, request);
     else suspended.resume(this, id, request, Promise.all(earlier.map((one) => one.#requeued)));
+  }
+
+  #cancel(id: number, returnsFollow: boolean): void {
+    this.#returning.get(id)?.();
+    this.#returning.delete(id);
+    const consumer = this.consumers.get(id);
+    consumer?.cancel(returnsFollow ? new Promise<void>((done) => this.#returning.set(id, done)) : undefined);
+  }
+
+  #endReturns(): void {
+    for (const done of this.#returning.values()) done();
+    this.#returning.clear();
   }
 
   #earlierAttachments(): readonly ServedPartition[] {
@@ -436,7 +451,8 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     this.#state = state;
     this.#awayTimer?.cancel();
     this.#parts.attachments.delete(this);
-    for (const consumer of this.consumers.values()) consumer.cancel();
+    for (const id of this.consumers.keys()) this.#cancel(id, state === 'left');
+    if (state === 'ended') this.#endReturns();
     this.#endWaits();
     this.#releaseLeases();
   }
@@ -469,6 +485,7 @@ export class ServedPartition implements SessionListener, ConsumerHost {
     );
     if (tokens.length > 0)
       this.#noteRequeue(this.partition.settle({ tokens, settlement: requeue('interrupted') }));
+    this.#endReturns();
     void this.locks.releaseAll();
   }
 

@@ -34,6 +34,7 @@ import { MessageOut } from './dispatch/delivery.ts';
 import { Effects } from './state/effects.ts';
 import type { GroupedQueue, Queue } from './state/grouped-queue.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
+import type { EarlyDelivery } from './state/early-deliveries.ts';
 import { LapsedLeases } from './settle/lapsed-leases.ts';
 import type { DeadLetterLogs } from './dead-letter/dead-letter-routes.ts';
 import { PendingDeadLetters, type Destination } from './dead-letter/pending-dead-letters.ts';
@@ -286,7 +287,7 @@ export class QueueService {
   settle(request: SettleRequest): Promise<SettleResult> {
     try {
       const early = this.#settlements.earlyOf(request);
-      if (early !== undefined) return this.#settleAfter((done) => early.wait(done), request);
+      if (early !== undefined) return this.#settleAfterWrite(early, request);
       if (request.late === true && this.#lapsed.isAnyArriving(request.tokens))
         return this.#settleAfter(
           (done) => this.#core.pipeline.whenDurable({ position: -1, commit: done, lose: done }),
@@ -305,6 +306,17 @@ export class QueueService {
     } catch (caught) {
       return Promise.reject(BrokerError.from(caught));
     }
+  }
+
+  /** Later messages can become durable in the same write as an early delivery, and must not overtake a requeue that waits for it. */
+  #settleAfterWrite(early: EarlyDelivery, request: SettleRequest): Promise<SettleResult> {
+    const settled = this.#settleAfter((done) => early.wait(done), request);
+    if (request.settlement.kind !== 'nack') return settled;
+    for (const channel of new Set(request.tokens.map((token) => token.channel))) {
+      const queue = this.#core.queues.byName.get(channel);
+      if (queue !== undefined) this.dispatcher.handOvers.add(queue.groupedQueue, settled);
+    }
+    return settled;
   }
 
   async #settleAfter(wait: (done: () => void) => void, request: SettleRequest): Promise<SettleResult> {

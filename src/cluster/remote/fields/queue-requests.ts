@@ -117,6 +117,7 @@ export const CONSUME_REQUEST = {
   pendingCredit: local('The leader has its own, for the credit that it holds back'),
   onDeliveries: local('`Tell.deliveries` stands for it'),
   onCancel: local('`Tell.cancelled` stands for it'),
+  whenReturned: local('A second `Ask.cancel` stands for it'),
   onReattach: local("The consumer's own node calls it"),
 } satisfies FieldTable<PlacedConsumeRequest>;
 

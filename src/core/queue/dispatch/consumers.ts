@@ -8,18 +8,20 @@ import { noteRoom, pauseOf, Rotation, wantedBy } from '../state/consumer-rotatio
 import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
 import { noteBlocked, PAUSES, type Stop } from '../state/pauses.ts';
+import type { HandOvers } from './hand-overs.ts';
 import type { Leases } from './leases.ts';
 import type { Picker } from './picker.ts';
 import type { Consumer, ConsumeRequest } from '../../queue-types.ts';
 import type { UnreadableBodies } from './unreadable-bodies.ts';
 import { Receivers } from '../state/receivers.ts';
-import { admitSingle, electIfDue, isServed } from './single-active.ts';
+import { admitSingle, electIfDue, holdsMessages, isServed, isServedFirst } from './single-active.ts';
 
 interface Parts {
   readonly bodies: Bodies;
   readonly picker: Picker;
   readonly leases: Leases;
   readonly unreadable: UnreadableBodies;
+  readonly handOvers: HandOvers;
   /** Dispatches from every queue that is marked dirty. */
   readonly serveDirty: () => void;
 }
@@ -39,6 +41,7 @@ export class Consumers {
   readonly #picker: Picker;
   readonly #leases: Leases;
   readonly #unreadable: UnreadableBodies;
+  readonly #handOvers: HandOvers;
   readonly #serveDirty: () => void;
   /** Consumers across all queues. */
   #count = 0;
@@ -49,6 +52,7 @@ export class Consumers {
     this.#picker = parts.picker;
     this.#leases = parts.leases;
     this.#unreadable = parts.unreadable;
+    this.#handOvers = parts.handOvers;
     this.#serveDirty = parts.serveDirty;
   }
 
@@ -106,9 +110,20 @@ export class Consumers {
         this.#serveDirty();
       },
       cancel: () => {
+        this.#handOver(groupedQueue, consumer);
         this.drop(groupedQueue, consumer);
       },
     };
+  }
+
+  /** Makes the successors of a consumer that is leaving wait for the messages that it will give back. */
+  #handOver(groupedQueue: GroupedQueue, consumer: ConsumerState): void {
+    const { request, recipient } = consumer;
+    if (consumer.cancelled || (request.whenReturned === undefined && !recipient.loading)) return;
+    if (!isServedFirst(groupedQueue, consumer)) return;
+    if (!holdsMessages(groupedQueue, consumer, this.#core.queues.table)) return;
+    const loaded = recipient.loading ? (recipient.loaded ??= Promise.withResolvers()).promise : undefined;
+    this.#handOvers.add(groupedQueue, Promise.allSettled([loaded, request.whenReturned?.()]));
   }
 
   /** Removes a consumer. If a standby consumer takes over, it gets the ready messages. */
@@ -279,6 +294,8 @@ export class Consumers {
     recipient.isRecalled = false;
     const endLoading = (): void => {
       recipient.loading = false;
+      recipient.loaded?.resolve();
+      recipient.loaded = undefined;
       groupedQueue.rotation?.forgetIfIdle(consumer);
     };
     const bytes = this.#core.queues.table.totalLength(slots);

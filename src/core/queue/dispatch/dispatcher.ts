@@ -14,6 +14,7 @@ import type { EarlyDelivery } from '../state/early-deliveries.ts';
 import type { Effects } from '../state/effects.ts';
 import type { GroupedQueue, Queue, Sorter } from '../state/grouped-queue.ts';
 import { GroupSorter } from './group-sorter.ts';
+import { HandOvers } from './hand-overs.ts';
 import { Leases } from './leases.ts';
 import { PausedQueues } from './paused-queues.ts';
 import { noteBlocked, type Stop } from '../state/pauses.ts';
@@ -53,6 +54,10 @@ export class Dispatcher {
   readonly #selections: Selections;
   readonly #newSorter: (groupedQueue: GroupedQueue) => GroupSorter;
   readonly #postponed: PostponedQueues;
+  readonly handOvers = new HandOvers((groupedQueue) => {
+    this.#core.queues.touch(groupedQueue);
+    this.serveDirty();
+  });
   readonly #paused: PausedQueues;
   readonly #arrivalOrder: ArrivalOrder;
   #serving = false;
@@ -84,6 +89,7 @@ export class Dispatcher {
       picker: this.#picker,
       leases: this.#leases,
       unreadable: this.#unreadable,
+      handOvers: this.handOvers,
       serveDirty: () => {
         if (!this.#servesSoon) this.serveDirty();
       },
@@ -159,10 +165,11 @@ export class Dispatcher {
     // This cannot overtake a waiter: waiters were served when the messages became ready.
     const limits = this.#limitsOf(groupedQueue, request, only);
     this.sorterOf(groupedQueue);
-    const picked = this.#picker.pick(groupedQueue, limits);
+    const handOver = groupedQueue.ready > 0 ? this.handOvers.pending(groupedQueue) : undefined;
+    const picked = handOver === undefined ? this.#picker.pick(groupedQueue, limits) : 'returning';
     const slots = typeof picked === 'string' ? [] : picked;
     if (slots.length === 0 && request.waitMs <= 0) {
-      const paused = limits.selection?.paused ?? groupedQueue.sorter?.paused;
+      const paused = handOver ?? limits.selection?.paused ?? groupedQueue.sorter?.paused;
       return paused?.then(() => this.#searchOn(place, request)) ?? Promise.resolve([]);
     }
     if (slots.length === 0 && this.#waits.full) {
@@ -195,7 +202,7 @@ export class Dispatcher {
   }
 
   /**
-   * Repeats a receive after it has waited for memory, its selector or the queue's sorter. Even a receive that does not wait
+   * Repeats a receive after it has waited for memory, a hand-over, its selector or the queue's sorter. Even a receive that does not wait
    * for messages must see all that are ready.
    */
   async #searchOn(place: ConsumePlace, request: ReceiveRequest): Promise<readonly Delivery[]> {
@@ -233,6 +240,7 @@ export class Dispatcher {
     if (groupedQueue.isHandingOver) electIfDue(groupedQueue, this.#core.queues.table);
     this.sorterOf(groupedQueue);
     if (groupedQueue.isRewinding) return 'rewind';
+    if (this.handOvers.pending(groupedQueue) !== undefined) return 'returning';
     const pausesAt = groupedQueue.ready - UNSLICED_DELIVERIES;
     while (groupedQueue.ready > 0) {
       // Postpone a long dispatch only if no receive is waiting, because a later receive would overtake it during the pause.
@@ -282,6 +290,7 @@ export class Dispatcher {
     if (queue.isGroup || groupedQueue.hasGroupKey) return false;
     if (groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
     if (this.#serving || groupedQueue.isRewinding || isFarBehind(this.#core)) return false;
+    if (this.handOvers.pending(groupedQueue) !== undefined) return false;
     return (this.#core.queues.table.extras.get(slot)?.delayedTo ?? 0) === 0;
   }
 

@@ -8,6 +8,15 @@ export function isServed(queue: GroupedQueue, consumer: ConsumerState): boolean 
   return consumer.request.single !== true || (queue.active === consumer && !queue.isHandingOver);
 }
 
+/**
+ * Whether the consumer goes before all others, and so gets the queue's messages in order: it is the active one, the only one, or the only
+ * one of the highest priority.
+ */
+export function isServedFirst(queue: GroupedQueue, consumer: ConsumerState): boolean {
+  if (consumer.request.single === true) return queue.active === consumer;
+  return queue.consumers.every((other) => other === consumer || other.priority < consumer.priority);
+}
+
 export function admitSingle(queue: GroupedQueue, consumer: ConsumerState): void {
   if (queue.active === undefined) queue.active = consumer;
   else if (consumer.request.takesOver === true && consumer.priority > queue.active.priority)
@@ -35,7 +44,7 @@ function outranks(later: ConsumerState, earlier: ConsumerState): boolean {
   return later.request.takesOver === true && later.credit > earlier.credit;
 }
 
-function holdsMessages(queue: GroupedQueue, consumer: ConsumerState, table: MessageTable): boolean {
+export function holdsMessages(queue: GroupedQueue, consumer: ConsumerState, table: MessageTable): boolean {
   const { loading, runs } = consumer.recipient;
   if (loading || runs.length > 0) return true;
   // Also count the leases with holder 0. A former leader granted those, so they may be this consumer's.

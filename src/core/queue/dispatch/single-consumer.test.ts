@@ -1,17 +1,21 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ManualClock } from '../../../base/clock.ts';
 import { silentLog } from '../../../base/log.ts';
+import { nextTurn } from '../../../base/turn.ts';
 import { MemoryJournal } from '../../../journal/memory/index.ts';
 import type { OpenBroker } from '../../broker.ts';
 import { openBroker } from '../../broker.ts';
 import type { ChannelName } from '../../channel-name.ts';
+import { requeue } from '../../lease-ends.ts';
 import type { Consumer, ConsumeRequest, Delivery } from '../../queue-types.ts';
 
 const QUEUE = 'q' as ChannelName;
 
-async function rig(): Promise<{ readonly broker: OpenBroker; readonly seen: string[] }> {
+async function rig(
+  journal = new MemoryJournal(),
+): Promise<{ readonly broker: OpenBroker; readonly seen: string[] }> {
   const broker = await openBroker({
-    journal: new MemoryJournal(),
+    journal,
     clock: new ManualClock(),
     log: silentLog,
   });
@@ -44,6 +48,50 @@ async function send(broker: OpenBroker, ...bodies: readonly string[]): Promise<v
   );
   await Promise.resolve();
 }
+
+describe('a successor', () => {
+  it.each([{ single: true }, { single: false, priority: 1 }])(
+    'first gets the messages that were being read from the disk for its predecessor: %o',
+    async (options) => {
+      const journal = new MemoryJournal({ peekBytesMax: 0 });
+      const one = await rig(journal);
+      await send(one.broker, '1', '2', '3');
+      const read = journal.read.bind(journal);
+      const disk = Promise.withResolvers<void>();
+      vi.spyOn(journal, 'read').mockImplementationOnce((...range) => disk.promise.then(() => read(...range)));
+      const a = consume(one, 'a', { ...options, credit: 1 });
+      await nextTurn();
+      a.cancel();
+      consume(one, 'b', { single: options.single });
+      await nextTurn();
+      disk.resolve();
+      await vi.waitUntil(() => one.seen.length === 3);
+      expect(one.seen).toEqual(['b:1', 'b:2', 'b:3']);
+    },
+  );
+
+  it('first gets a message that its predecessor had before it was durable', async () => {
+    const journal = new MemoryJournal();
+    const one = await rig(journal);
+    const tokens: Delivery[] = [];
+    const a = consume(one, 'a', { early: true, onDeliveries: (all) => tokens.push(...all) });
+    consume(one, 'b', { early: true });
+    await nextTurn();
+    journal.faults.holdCommits = true;
+    const sendEarly = (body: string) =>
+      one.broker.send([{ channel: QUEUE, body: Buffer.from(body) }], { form: 'send', early: true });
+    const sent = [sendEarly('1')];
+    await vi.waitUntil(() => tokens.length === 1);
+    a.cancel();
+    const requeued = one.broker.settle({ tokens, settlement: requeue('disconnected') });
+    sent.push(sendEarly('2'));
+    await nextTurn();
+    journal.commit();
+    await Promise.all([...sent, requeued]);
+    await vi.waitUntil(() => one.seen.length === 2);
+    expect(one.seen).toEqual(['b:1', 'b:2']);
+  });
+});
 
 describe('single active consumers', () => {
   it('only one is served, even while it has no credit', async () => {

@@ -41,6 +41,8 @@ export interface Recipient {
   consumers: number;
   /** True while bodies are read from disk. None of its consumers gets anything else meanwhile. */
   loading: boolean;
+  /** Resolved when `loading` ends. Set only if a hand-over waits for that. */
+  loaded: PromiseWithResolvers<void> | undefined;
   /** Credit was taken back while bodies were being read, so the picked messages go back to the queue. */
   isRecalled: boolean;
   /** What has been picked in this round. */
@@ -103,7 +105,13 @@ export class Rotation {
   /** Counts a new consumer of this connection. */
   recipientFor({ connection }: ConsumeRequest): Recipient {
     const known = connection && this.#recipients.get(connection.id);
-    const recipient = known ?? { consumers: 0, loading: false, isRecalled: false, runs: [] };
+    const recipient = known ?? {
+      consumers: 0,
+      loading: false,
+      loaded: undefined,
+      isRecalled: false,
+      runs: [],
+    };
     if (recipient.consumers++ === 0 && connection !== undefined)
       this.#recipients.set(connection.id, recipient);
     return recipient;

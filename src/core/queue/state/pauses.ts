@@ -26,6 +26,8 @@ export const PAUSES = {
   expiring: 'bounded',
   /** An ordered group waits until an acknowledgement is durable, or for one that another node sends by itself. */
   acknowledging: 'bounded',
+  /** Earlier messages are on their way back to the queue. See `HandOvers`. */
+  returning: 'bounded',
   /** A consumer's credit is on its way. See `ConsumeRequest.pendingCredit`. */
   credit: 'receiver',
   /** A connection has to write out what it has: its window of bytes is used up, or the memory account allows it no more. */

@@ -2,7 +2,12 @@ import { vi } from 'vitest';
 import { ConnectionPool } from '../../../../src/base/memory/connection-pool.ts';
 import { Slice } from '../../../../src/base/slices.ts';
 import { RewindWork } from '../../../../src/core/log/rewind-work.ts';
-import type { ConsumeRequest, MessageSelector, QueueSettings } from '../../../../src/core/queue-types.ts';
+import type {
+  ConsumeRequest,
+  Delivery,
+  MessageSelector,
+  QueueSettings,
+} from '../../../../src/core/queue-types.ts';
 import { GroupHold } from '../../../../src/core/queue/dispatch/group-holds.ts';
 import { QueueLimits } from '../../../../src/core/queue/limits/queue-limits.ts';
 import type { Pause } from '../../../../src/core/queue/state/pauses.ts';
@@ -163,6 +168,27 @@ export const SCENARIOS: Readonly<Record<Pause, readonly [Scenario, ...Scenario[]
         await world.broker.settle({ tokens, settlement: { kind: 'ack' }, durable: true });
       },
       end: commitSomething,
+    },
+  ],
+  returning: [
+    {
+      name: 'a consumer that has left, and whose messages are on their way back',
+      receivers: WITHOUT_LOCK,
+      async prepare(world, isPausing) {
+        const tokens: Delivery[] = [];
+        const consumer = world.broker.consume({
+          channel: QUEUE,
+          dispatchMode: { kind: 'lease', leaseMs: 0 },
+          credit: 1,
+          onDeliveries: (deliveries) => tokens.push(...deliveries),
+          onCancel: () => undefined,
+          whenReturned: () => (isPausing ? world.resumed : undefined),
+        });
+        await world.send(['held']);
+        await world.advance(0);
+        consumer.cancel();
+        await world.broker.settle({ tokens, settlement: { kind: 'ack' } });
+      },
     },
   ],
   journal: [

@@ -333,7 +333,7 @@ export class Ledger {
     });
   }
 
-  /** What was on its way to an earlier consumer may come back after later messages have been delivered. */
+  /** Only what was on its way to a node in trouble may come back after later messages have been delivered. */
   #checkOrder({ message, reader }: Holding, rule: Rule): void {
     const { readers, reached } = this.#stateOf(reader.model);
     const last = reached.get(message.channel);
@@ -342,12 +342,8 @@ export class Ledger {
       return;
     }
     const { sentAt } = message;
-    const hadOther = readers.some(
-      (one) =>
-        one.channel.connection.host.wasTroubledSince(sentAt) ||
-        (leftAt(one) > sentAt - NOTICE_MS && leftAt(one) < Infinity),
-    );
-    if (!hadOther) this.#world.violate(rule, `${last.id} has overtaken ${message.id} in ${reader.queue}`);
+    if (!readers.some((one) => one.channel.connection.host.wasTroubledSince(sentAt)))
+      this.#world.violate(rule, `${last.id} has overtaken ${message.id} in ${reader.queue}`);
   }
 
   #checkSingle(holding: Holding): void {

@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { allowInternalErrors } from '../../../support/harness/internal-errors.ts';
 import { withoutStacks } from '../../stacks.ts';
-import { BUGS } from './bugs.ts';
+import { BUGS, plantEagerHandOver } from './bugs.ts';
+import { Turns } from './workloads/turns.ts';
 import { WaitingConsumers } from './workloads/waiting-consumers.ts';
 import { AmqpWorld, weatherOf } from './world.ts';
 import { thinned } from '../../../support/harness/switches.ts';
@@ -40,5 +41,14 @@ describe('the simulation of AMQP in a cluster', () => {
     const seeds = await failingSeeds(rules).finally(undo);
     // Without the bug the seeds pass, so the bug was the cause.
     for (const seed of seeds) await run(seed);
+  });
+
+  it('finds a successor that starts before its predecessor’s messages are back', async () => {
+    withoutStacks();
+    const undo = plantEagerHandOver();
+    const runAll = async (): Promise<void> => {
+      for (let seed = 1; seed <= SEEDS_OF_A_BUG; seed++) await new AmqpWorld({ seed, only: Turns }).run();
+    };
+    await expect(runAll().finally(undo)).rejects.toThrow(/^order at a hand-over: /);
   });
 });

@@ -8,6 +8,8 @@ export type Rule =
   | 'routing'
   | 'order'
   | 'order with a shared prefetch'
+  /** What was on its way to a consumer that has left goes to its successor before any later message. */
+  | 'order at a hand-over'
   /** A message is not delivered again while a consumer holds it, and its transaction can still be committed. */
   | 'held'
   /** An acknowledged message is not delivered again. */

@@ -15,6 +15,7 @@ import { SoleConsumers } from './sole-consumers.ts';
 import { Streams } from './streams.ts';
 import { TemporaryQueues } from './temporary-queues.ts';
 import { Transactions } from './transactions.ts';
+import { Turns } from './turns.ts';
 import { WaitingConsumers } from './waiting-consumers.ts';
 import { Workers } from './workers.ts';
 
@@ -49,6 +50,7 @@ const WORKLOADS = [
   Streams,
   Management,
   WaitingConsumers,
+  Turns,
 ];
 /** It has no factor in common with the number of workloads, so successive seeds give each of them the same share. */
 const STRIDE = 7;

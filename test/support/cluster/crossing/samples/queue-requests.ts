@@ -167,6 +167,7 @@ export const QUEUE_REQUESTS: SampleList = [
         onDeliveries: () => 10,
         onCancel: () => 11,
         onReattach: () => 12,
+        whenReturned: () => undefined,
       },
     },
   ],
