@@ -5,12 +5,18 @@ import { Call } from './call.ts';
 import type { BidiCall, StreamCallEvent } from './handlers.ts';
 import { Listeners } from './listeners.ts';
 
+/** What a call that its client has left counts against the body budget besides its requests. That limits the number of such calls. */
+const LEFT_CALL_BYTES = 4096;
+
 /** A message that has yet to be inflated. */
 interface Compressed {
   readonly compressed: Buffer;
 }
 
-/** A bidirectional streaming call. The handler runs as soon as the call is opened. */
+/**
+ * A bidirectional streaming call. The handler runs as soon as the call is opened. It gets the requests that have been read before it
+ * learns of a reset or a closed connection, because a client may send and leave without waiting.
+ */
 export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   readonly #listeners = new Listeners<StreamCallEvent>();
   readonly #dataListeners: ((request: unknown) => void)[] = [];
@@ -28,6 +34,8 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   #waitingFlowBytes = 0;
   #isHalfClosed = false;
   #isDelivering = false;
+  /** The error code with which the client has left, until the handler is told. */
+  #leftWith: number | undefined;
 
   /** Runs the handler. */
   open(): void {
@@ -54,7 +62,8 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
   }
 
   write(message: unknown, accepted?: () => void): boolean {
-    return !this.isEnded && this.send(message, accepted);
+    // A handler that waited for room would never take the remaining requests.
+    return !this.isEnded && (this.#leftWith !== undefined || this.send(message, accepted));
   }
 
   end(): void {
@@ -88,6 +97,31 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     this.#listeners.emit('drain');
   }
 
+  override onOver(code: number | undefined): void {
+    if (code === undefined || this.isEnded || !this.#hasRequests) {
+      super.onOver(code);
+      return;
+    }
+    this.#leftWith = code;
+    this.onRoom();
+    this.#deliver();
+  }
+
+  get #hasRequests(): boolean {
+    return this.#waiting.length > 0 || this.#unread !== undefined || this.#isInflating;
+  }
+
+  #reportLeft(): void {
+    const code = this.#leftWith;
+    this.#leftWith = undefined;
+    if (code !== undefined) super.onOver(code);
+  }
+
+  protected override ending(): void {
+    super.ending();
+    if (this.#leftWith !== undefined) queueMicrotask(() => this.#reportLeft());
+  }
+
   protected cancelled(): void {
     this.#listeners.emit('cancelled');
   }
@@ -108,13 +142,23 @@ export class BidiServerCall extends Call implements BidiCall<unknown, unknown> {
     try {
       do this.#deliverWaiting();
       while (!this.isPaused && this.#parseMore());
-      this.chargeBudget(this.#inflatedBytes + (this.#unread?.length ?? 0));
+      if (this.#leftWith !== undefined && !this.#hasRequests) this.#reportLeft();
+      const leftBytes = this.#leftWith === undefined ? 0 : this.#leftBytes();
+      this.chargeBudget(this.#inflatedBytes + (this.#unread?.length ?? 0) + leftBytes);
       if (!this.isPaused || this.isEnded) this.#caughtUp();
     } catch (caught) {
       this.failWith(caught);
     } finally {
       this.#isDelivering = false;
     }
+  }
+
+  /** The connection's limits no longer cover the waiting messages. */
+  #leftBytes(): number {
+    return this.#waiting.reduce(
+      (bytes, one) => bytes + ('compressed' in one ? one.compressed : one).length,
+      LEFT_CALL_BYTES,
+    );
   }
 
   #deliverWaiting(): void {

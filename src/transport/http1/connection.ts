@@ -140,6 +140,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   }
 
   destroy(): void {
+    this.#closing = true;
     this.#socket.destroy();
   }
 
@@ -241,7 +242,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
     this.#isAwaitingSlice = true;
     void this.slice.next().then(() => {
       this.#isAwaitingSlice = false;
-      if (!this.#ended && !this.closed) this.#advance();
+      if (!this.#ended) this.#advance();
     });
     return false;
   }
@@ -271,7 +272,14 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   #chargeBudget(exchange: HttpExchange): void {
     exchange.onBodyBytes(this.#parser.bodyBytes);
     const { bodyBytes } = this.#parser;
-    if (bodyBytes > 0 && !this.#claim.hold(bodyBytes)) this.#host.onOverBudget(exchange);
+    // The rest of this request will never come.
+    if (this.closed) this.#stopTaking();
+    else if (bodyBytes > 0 && !this.#claim.hold(bodyBytes)) this.#host.onOverBudget(exchange);
+  }
+
+  #stopTaking(): void {
+    this.#closing = true;
+    this.#dropBody();
   }
 
   #dropBody(): void {
@@ -291,7 +299,7 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#isChecking = true;
       void pending.then(() => {
         this.#isChecking = false;
-        if (!this.#ended && !this.closed) this.#advance();
+        if (!this.#ended) this.#advance();
       });
     }
     return exchange;
@@ -371,11 +379,11 @@ export class Http1Connection implements ExchangeConnection, BodySender {
       this.#output.add(heads.write({ status, headers: [], contentLength: 0, keepAlive: false }));
     }
     if (this.#output.flush() && isIdle) this.#since = clock.now();
-    if (isIdle && (this.#closing || (this.#peerEnded && !this.#isInputWaiting))) {
+    if (isIdle && (this.#closing || (this.peerGone && !this.#isInputWaiting && !this.#blocked))) {
       this.#end();
       return;
     }
-    if (!this.#blocked && this.#socket.writableLength > limits.unsentBytesMax) {
+    if (!this.#blocked && this.#socket.writableLength > limits.unsentBytesMax && !this.closed) {
       this.#blocked = true;
       this.#since = clock.now();
     }
@@ -413,14 +421,21 @@ export class Http1Connection implements ExchangeConnection, BodySender {
   #onEnd(): void {
     this.#peerEnded = true;
     this.#notifyPeerGone();
-    if (this.#open === 0 && !this.#isInputWaiting) this.#end();
+    if (this.#open === 0 && !this.#isInputWaiting && !this.#blocked) this.#end();
   }
 
+  /** The complete requests that have been read still run, because a client may send and leave without waiting for the answers. */
   #onClose(): void {
-    this.#closing = true;
-    this.#dropBody();
     this.#notifyPeerGone();
     this.#host.onClose(this);
+    if (this.#closing || this.#ended) {
+      this.#stopTaking();
+      return;
+    }
+    this.#blocked = false;
+    this.#claim.release();
+    for (const chunk of this.#input.takeUnread()) this.#parser.feed(chunk);
+    this.#advance();
   }
 
   #notifyPeerGone(): void {

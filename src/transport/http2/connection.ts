@@ -185,6 +185,7 @@ export class Http2Connection implements FrameSink, StreamPort {
 
   /** Aborts every stream, after the frames that have been read. Call it when the socket has closed. */
   gone(): void {
+    for (const chunk of this.#input.takeUnread()) this.#frames.push(chunk);
     this.#frames.end(() => this.#abortStreams());
   }
 

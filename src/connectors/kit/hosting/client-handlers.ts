@@ -100,17 +100,11 @@ class ClientHandlers {
     const sent = quota && this.#options.sentBy?.(name, request);
     const pause = sent && quota.admit(sent);
     if (pause === undefined) this.#run(client, name, call);
-    else this.#runAfter(pause, call, () => this.#run(client, name, call));
-  }
-
-  #runAfter(pause: Promise<void>, call: AnyCall, run: () => void): void {
-    let isGone = false;
-    call.on('cancelled', () => (isGone = true));
-    pause
-      .then(() => {
-        if (!isGone) run();
-      })
-      .catch((caught: unknown) => call.fail(this.#options.refusal(caught)));
+    // The send runs even if its client leaves meanwhile, as it would have without the pause.
+    else
+      pause
+        .then(() => this.#run(client, name, call))
+        .catch((caught: unknown) => call.fail(this.#options.refusal(caught)));
   }
 
   #runStream(client: ProtocolClient, name: string, call: Stream): void {
@@ -179,7 +173,8 @@ class ClientHandlers {
         return false;
       }
       let isGone = false;
-      call.on('cancelled', () => (isGone = true));
+      // A unary call runs even if its client has left. A stream's handler would miss its `close`.
+      if (!('reply' in call)) call.on('cancelled', () => (isGone = true));
       shown.then((clientId) => {
         if (!isGone) proceed(clientId);
       }, fail);

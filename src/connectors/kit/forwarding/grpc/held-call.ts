@@ -4,6 +4,8 @@ import { Listeners } from '../../../../transport/grpc/listeners.ts';
 import { Inbox } from './inbox.ts';
 import type { Bidi, OpeningOf } from './methods.ts';
 
+type OverEvent = 'cancelled' | 'close';
+
 export interface HeldCallParts {
   readonly refusal: (caught: unknown) => GrpcStatus;
   /** Set if the call continues at the next leader when its own has gone. `route` must find that leader. */
@@ -26,6 +28,8 @@ export class HeldCall implements Bidi {
   #untaken: readonly unknown[] = [];
   #isHalfClosed = false;
   #isEnded = false;
+  /** The events of the client's leaving, which wait until the handler has taken the held requests. */
+  readonly #unreported: OverEvent[] = [];
   /** Shared by the calls that replace each other. The client's events go to the current one. */
   readonly #line: { current: HeldCall };
 
@@ -34,7 +38,9 @@ export class HeldCall implements Bidi {
     this.#parts = parts;
     const inbox = new Inbox(
       () => {
-        if (inbox.isEmpty && !this.#isReplaced) call.resume();
+        if (!inbox.isEmpty || this.#isReplaced) return;
+        call.resume();
+        this.#reportOver();
       },
       (caught) => this.fail(parts.refusal(caught)),
     );
@@ -83,7 +89,8 @@ export class HeldCall implements Bidi {
   }
 
   write(message: unknown, accepted?: () => void): boolean {
-    return !this.#isReplaced && this.#call.write(message, accepted);
+    // A handler that waited for room would never take the held requests.
+    return !this.#isReplaced && (this.#unreported.length > 0 || this.#call.write(message, accepted));
   }
 
   end(): void {
@@ -118,11 +125,20 @@ export class HeldCall implements Bidi {
     this.#inbox.halfClose();
   }
 
-  #over(event: 'cancelled' | 'close'): void {
+  #over(event: OverEvent): void {
     this.#isEnded = true;
+    this.#unreported.push(event);
+    // A call that follows its leader is not opened for a client that has left, because its leader would lease messages to it.
+    const isUnopened = this.#parts.following !== undefined && this.#delivered === 0;
+    if (this.#inbox.isEmpty || isUnopened) this.#reportOver();
+    else this.#listeners.emit('drain');
+  }
+
+  #reportOver(): void {
+    if (this.#unreported.length === 0) return;
     this.#first.resolve(undefined);
     this.#inbox.close();
-    this.#listeners.emit(event);
+    for (const event of this.#unreported.splice(0)) this.#listeners.emit(event);
   }
 
   /** Returns false if the client's call goes on without this one. */
@@ -132,6 +148,7 @@ export class HeldCall implements Bidi {
     const waiting = this.#inbox.close();
     const follows = following !== undefined && status?.errorCode === 'leader-gone' && !this.#isEnded;
     this.#isEnded = true;
+    if (this.#unreported.length > 0) queueMicrotask(() => this.#reportOver());
     if (!follows) return true;
     const next = new HeldCall(this.#call, this.#parts, this);
     // If the leader has read nothing, the request that opened this call is among the untaken ones.

@@ -249,6 +249,16 @@ describe('a stream', () => {
     },
   );
 
+  it('gives its handler the requests that were held when its client left', async () => {
+    const { client, server } = await (await twoNodes()).call('talk', {}, 'far');
+    server.pause();
+    client.emit('data', 'last');
+    for (const event of ['cancelled', 'close']) client.emit(event);
+    server.resume();
+    await turns();
+    expect(server.heard.filter((one) => one !== 'drain')).toEqual(['first', 'last', 'cancelled', 'close']);
+  });
+
   it('holds its handler back, and calls a message accepted when the client’s connection has it', async () => {
     const { client, server } = await (await twoNodes()).call('follow');
     const accepted: number[] = [];
