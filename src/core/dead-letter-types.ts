@@ -45,6 +45,11 @@ export interface DeadLetter {
   readonly place?: { readonly sequence: number; readonly availableAt: number } | undefined;
   /** Unix ms when it was dead-lettered. */
   readonly now: number;
+  /**
+   * For receivers that have no channel. The core calls `deliver` when it sends the dead letter on, and does not count that as dropped. A
+   * router must not deliver by itself, because it may be asked several times.
+   */
+  readonly whenSent: (deliver: () => void) => void;
 }
 
 /** Synchronously resolves `rest` of a route `scheme:rest`. Returning no copies drops the message. */

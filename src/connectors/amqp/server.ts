@@ -10,6 +10,7 @@ import { rulesOf } from './rabbitmq-versions.ts';
 import { Limits } from './access/limits.ts';
 import type { Occupant } from './model/clients.ts';
 import { LocalAccess } from './access/local-access.ts';
+import { deadLetterReplies } from './topology/dead-letter-replies.ts';
 import { DirectReplies } from './topology/direct-replies.ts';
 import type { AmqpConfig } from './config.ts';
 import type { AmqpCounters, ConnectionContext, OpenConnection } from './connection/context.ts';
@@ -161,7 +162,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
       remoteStats: cluster?.stats,
       requireListed: cluster?.requireListed,
     };
-    this.hooks = amqpHooks(topology);
+    this.hooks = amqpHooks(services);
     this.shared = { amqp: this.#shared, loadManagement: () => this.#loadManagement() };
   }
 
@@ -400,7 +401,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
   }
 }
 
-function amqpHooks(topology: Topology): CoreHooks {
+function amqpHooks(services: ShovelContext): CoreHooks {
   return {
     channels: {
       [PREFIX]: { view: AMQP_VIEW, guaranteesOf: () => FIRST_IN_FIRST_OUT, hasPrivateQueues: true },
@@ -409,6 +410,9 @@ function amqpHooks(topology: Topology): CoreHooks {
     registryRules: {},
     translators: { [ORIGIN_PROTOCOL]: AMQP_TRANSLATOR },
     faultErrors: { [PREFIX]: { names: Object.keys(FAULT_ERRORS) } },
-    routers: { [DUE_SCHEME]: dueRouter, [ORIGIN_PROTOCOL]: deadLetterRouter(topology) },
+    routers: {
+      [DUE_SCHEME]: dueRouter,
+      [ORIGIN_PROTOCOL]: deadLetterRouter(services.topology, deadLetterReplies(services)),
+    },
   };
 }

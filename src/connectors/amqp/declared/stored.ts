@@ -50,7 +50,10 @@ export const stored: StoredData<{
     spreadsVhost(amqp, vhostOf(channel, amqp), spreadsByDefault(registry)),
   // A message that a full queue refuses has to reach the queue's dead-letter exchange.
   restoreRouting: ([controller]) =>
-    controller.registerRouter(ORIGIN_PROTOCOL, deadLetterRouter(topologyOf(controller))),
+    controller.registerRouter(
+      ORIGIN_PROTOCOL,
+      deadLetterRouter(topologyOf(controller), () => undefined),
+    ),
 };
 
 /** The exchanges, queues and bindings that the registry has. */

@@ -1,3 +1,4 @@
+import { ownedCopy } from '../../../base/memory/owned-bytes.ts';
 import type { Origin } from '../../../core/message.ts';
 import type {
   DeadLetter,
@@ -21,6 +22,7 @@ import { decodeRoute, encodeOrigin, encodeRoute, partsOf, withSections } from '.
 import type { DeadLetterRoute } from '../mapping/queue-arguments.ts';
 import { type FieldTable, EMPTY_TABLE } from '../wire/field-table.ts';
 import { encodeProperties, readableProperties } from '../wire/properties.ts';
+import type { DeliveredContent } from './direct-replies.ts';
 import type { Topology } from './topology.ts';
 import type { Queue } from '../model/types.ts';
 import type { Vhost } from './vhost.ts';
@@ -31,16 +33,22 @@ import type { Vhost } from './vhost.ts';
  */
 const FOREIGN_FRAME_BYTES = 4096;
 
+/** Returns the function that delivers a dead letter to the direct reply-to consumers that these keys name. Undefined if there are none. */
+export type ToRequesters = (
+  vhost: Vhost,
+  keys: readonly string[],
+) => ((content: DeliveredContent) => void) | undefined;
+
 /**
  * Routes dead letters of AMQP queues through their dead-letter exchange, as RabbitMQ does: by the queue's dead-letter key, or
  * by the message's own keys, with the trail of deaths in the headers and without its expiration.
  */
-export function deadLetterRouter(topology: Topology): DeadLetterRouter {
+export function deadLetterRouter(topology: Topology, toRequesters: ToRequesters): DeadLetterRouter {
   const router: DeadLetterRouter = (rest, deadLetter, isGone) => {
     const route = JSON.parse(rest) as DeadLetterRoute;
     const parts =
       partsOf(deadLetter.message) ?? foreignParts(deadLetter.message, route.queue, FOREIGN_FRAME_BYTES);
-    const { queues, origin, priority } = routed(topology, { route, isGone }, deadLetter, parts);
+    const { queues, origin, priority } = routed(topology, { route, isGone, toRequesters }, deadLetter, parts);
     return queues.map((queue) => ({
       ...targetOf(queue),
       priority,
@@ -77,11 +85,17 @@ interface Routed {
   readonly priority?: number | undefined;
 }
 
+interface Routing {
+  readonly route: DeadLetterRoute;
+  readonly isGone: IsGone | undefined;
+  readonly toRequesters: ToRequesters;
+}
+
 const NO_ORIGIN: Origin = { protocol: '', bytes: new Uint8Array(0) };
 
 function routed(
   topology: Topology,
-  { route, isGone }: { readonly route: DeadLetterRoute; readonly isGone: IsGone | undefined },
+  { route, isGone, toRequesters }: Routing,
   deadLetter: DeadLetter,
   parts: MessageParts,
 ): Routed {
@@ -103,11 +117,21 @@ function routed(
   const newHeaders = deathHeaders(headers, death, deaths, route.routingKey === undefined);
   // BCC keys are used for routing again, but appear neither in deliveries nor in `x-death`.
   const keys = route.routingKey === undefined ? [...ownKeys, ...(parts.bcc ?? [])] : [route.routingKey];
+  const head = {
+    route: encodeRoute(route.exchange, keys[0] ?? ''),
+    properties: encodeProperties({ ...properties, headers: newHeaders, expiration: undefined }),
+  };
   const origin = encodeOrigin(
-    encodeRoute(route.exchange, keys[0] ?? ''),
-    encodeProperties({ ...properties, headers: newHeaders, expiration: undefined }),
+    head.route,
+    head.properties,
     route.routingKey === undefined ? parts.bcc : undefined,
   );
+  const reply = route.exchange === '' ? toRequesters(vhost, keys) : undefined;
+  if (reply !== undefined)
+    deadLetter.whenSent(() => {
+      // The stored bytes may be overwritten before the socket has taken them.
+      reply({ ...head, body: ownedCopy(deadLetter.message.body), sections: parts.sections });
+    });
   const queues = vhost
     .routeByName(
       route.exchange,

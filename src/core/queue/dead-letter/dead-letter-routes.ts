@@ -61,6 +61,8 @@ interface Routable extends Death {
   readonly receiveCount: number;
   readonly reRoutedFrom: string;
   readonly place?: DeadLetter['place'];
+  /** See `DeadLetter.whenSent`. Set by `#resolve`. */
+  deliver?: () => void;
 }
 
 interface PartedCopies {
@@ -149,7 +151,8 @@ export class DeadLetterRoutes {
     copies: readonly DeadLetterCopy[],
   ): Promise<void> | undefined {
     const reported = this.#reported(from, routable, copies);
-    if (copies.length === 0)
+    routable.deliver?.();
+    if (copies.length === 0 && routable.deliver === undefined)
       reportDrop(this.#core, from, 'dead-letter-unrouted', () =>
         lostDeadLetter(this.#core, from, routable.reason, 'its dead-letter exchange routed it to no queue'),
       );
@@ -187,7 +190,7 @@ export class DeadLetterRoutes {
     const routable = this.#routable(from, letter, body);
     const routed = this.#resolve(route, routable);
     if (routed === undefined || this.#channels.outboxPort?.isStale() === true) return 'unavailable';
-    if (routed.length === 0 && letter.delivered === undefined)
+    if (routed.length === 0 && letter.delivered === undefined && routable.deliver === undefined)
       return this.#waits(from, letter, 'its dead-letter exchange routes it to no queue');
     const { view } = routable;
     const copies = routed.filter(({ channel }) => letter.delivered?.has(channel) !== true);
@@ -204,6 +207,7 @@ export class DeadLetterRoutes {
     const isUndecided = copies.some(({ isSpare }) => isSpare);
     const free = isUndecided ? [] : copies.filter(({ channel }) => !full.has(channel));
     if (free.length === copies.length) {
+      routable.deliver?.();
       this.#core.queues.pick(queue, letter.slot);
       return this.#outcomeOf(from, this.#leave(from, view, this.#reported(from, routable, copies)));
     }
@@ -304,14 +308,9 @@ export class DeadLetterRoutes {
     reRoutedFrom: string,
   ): readonly DeadLetterCopy[] | undefined {
     const at = this.#core.clock.now();
-    const copies = this.#resolve(route, {
-      queue,
-      reason: 'overflow',
-      at,
-      view,
-      receiveCount: 0,
-      reRoutedFrom,
-    });
+    const routable: Routable = { queue, reason: 'overflow', at, view, receiveCount: 0, reRoutedFrom };
+    const copies = this.#resolve(route, routable);
+    if (copies !== undefined) routable.deliver?.();
     return copies?.map((copy) => ({ ...copy, reRoutedFrom: queue.name }));
   }
 
@@ -428,6 +427,16 @@ export class DeadLetterRoutes {
   #resolve(route: string, letter: Routable): readonly DeadLetterCopy[] | undefined {
     const { view: message, queue, reason, receiveCount, reRoutedFrom, place, at: now } = letter;
     const channel = queue.name;
-    return this.#targets.of(route, { message, channel, reason, receiveCount, reRoutedFrom, place, now });
+    const whenSent = (deliver: () => void): void => void (letter.deliver = deliver);
+    return this.#targets.of(route, {
+      message,
+      channel,
+      reason,
+      receiveCount,
+      reRoutedFrom,
+      place,
+      now,
+      whenSent,
+    });
   }
 }
