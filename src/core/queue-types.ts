@@ -17,6 +17,8 @@ export interface DeadLetterSettings {
   readonly target: DeadLetterTarget;
   /** The delivery limit, unless the message has its own. Absent: no limit. */
   readonly maxReceiveCount?: number | undefined;
+  /** The deliveries that messages have had when their queue gets a limit do not count towards it. */
+  readonly ignoresEarlierDeliveries?: boolean | undefined;
   /** Which reasons are dead-lettered; others are dropped. */
   readonly reasons: readonly DeadLetterReason[];
   /**

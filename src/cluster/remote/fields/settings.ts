@@ -8,7 +8,7 @@ import type {
   OrderingSettings,
   QueueSettings,
 } from '../../../core/queue-types.ts';
-import { SENT, type FieldTable } from './table.ts';
+import { SENT, sentSince, type FieldTable } from './table.ts';
 
 export const QUEUE_SETTINGS = {
   durable: SENT,
@@ -46,6 +46,7 @@ export const ORDERING_SETTINGS = {
 export const DEAD_LETTER_SETTINGS = {
   target: SENT,
   maxReceiveCount: SENT,
+  ignoresEarlierDeliveries: sentSince('0.9.0', 'It counts them'),
   reasons: SENT,
   inOrder: SENT,
   atLeastOnce: SENT,

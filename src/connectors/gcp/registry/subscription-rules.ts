@@ -173,6 +173,7 @@ export function queueSettings(id: string, subscription: Subscription): Partial<Q
       ? {
           target: { route: `${DEAD_LETTER_SCHEME}:${id}` },
           maxReceiveCount: deadLetterPolicy.maxDeliveryAttempts,
+          ignoresEarlierDeliveries: true,
           reasons: ['max-receives'],
         }
       : undefined,

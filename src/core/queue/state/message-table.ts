@@ -265,6 +265,11 @@ export class MessageTable {
     return this.count(slot) - uncounted;
   }
 
+  /** Makes `receives` begin again at zero. */
+  uncountAll(slot: number): void {
+    if (this.count(slot) > 0) this.extrasOf(slot).uncounted = this.count(slot);
+  }
+
   state(slot: number): number {
     return this.chunk(slot).state[slot & MASK] as number;
   }

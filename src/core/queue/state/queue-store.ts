@@ -21,6 +21,7 @@ import type { LimitState } from './limit-state.ts';
 import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.ts';
 import { Orphans } from './orphans.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
+import { allSlotsOf } from './sequence-index.ts';
 import { TrackedMessages } from './tracked-messages.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import type { OnViolation } from '../../ports/invariants.ts';
@@ -102,6 +103,10 @@ export class QueueStore {
     const isDelayRaised =
       settings.orderedDelayRaisedAt !== undefined &&
       (settings.orderedDelayMsMax ?? 0) > (groupedQueue.settings.orderedDelayMsMax ?? 0);
+    const countsAgain =
+      settings.deadLetter?.ignoresEarlierDeliveries === true &&
+      groupedQueue.settings.deadLetter?.maxReceiveCount === undefined;
+    if (countsAgain) for (const slot of allSlotsOf(this, groupedQueue)) this.table.uncountAll(slot);
     const { expiry } = groupedQueue;
     const normal = groupedQueue.settings.ordering?.normal;
     this.directory.setSettings(groupedQueue, settings);

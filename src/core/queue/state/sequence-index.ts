@@ -80,7 +80,7 @@ export class SequenceIndex {
     this.#groupedQueue = groupedQueue;
     this.#all = new Run(this.#isCurrent);
     const { table, byId } = store;
-    for (const slot of slotsOf(store, groupedQueue).sort((a, b) => table.sequence(a) - table.sequence(b)))
+    for (const slot of allSlotsOf(store, groupedQueue).sort((a, b) => table.sequence(a) - table.sequence(b)))
       this.add(byId.get(table.queue(slot)) as Queue, slot);
   }
 
@@ -124,7 +124,7 @@ export class SequenceIndex {
 }
 
 /** All messages of a queue. The table is scanned only if some of them are in no list. */
-function slotsOf({ table, byId }: Store, groupedQueue: GroupedQueue): number[] {
+export function allSlotsOf({ table, byId }: Store, groupedQueue: GroupedQueue): number[] {
   const slots = groupedQueue.inFlight.values();
   const members = [...groupedQueue.members];
   for (const { head } of [groupedQueue.delayed, ...members.flatMap(({ lists }) => lists)])

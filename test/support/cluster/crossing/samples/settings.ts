@@ -50,6 +50,7 @@ export const SETTINGS: SampleList = [
       values: {
         target: { channel },
         maxReceiveCount: 1,
+        ignoresEarlierDeliveries: true,
         reasons: ['expired'],
         inOrder: true,
         atLeastOnce: true,
