@@ -9,6 +9,8 @@ export interface MaskRule {
   readonly request: string;
   /** Fields that may change, as the proto spells them. */
   readonly mutable: ReadonlySet<string>;
+  /** Nested paths, such as `dead_letter_policy.dead_letter_topic`, without which their message means nothing. Clearing one removes that message. */
+  readonly essential?: ReadonlySet<string>;
 }
 
 /**
@@ -30,7 +32,17 @@ export function masked<S extends DescMessage>(
   for (const path of paths) checkPath(schema, path, rule);
   const result = clone(schema, values.current);
   for (const path of paths) copyPath(path.split('.'), reflect(schema, values.patch), reflect(schema, result));
+  for (const path of paths)
+    if (rule.essential?.has(path) === true) removeIfCleared(path, reflect(schema, result));
   return result;
+}
+
+function removeIfCleared(path: string, message: ReflectMessage): void {
+  const [outerName = '', innerName = ''] = path.split('.');
+  const outer = fieldOf(message.desc, outerName);
+  if (outer?.fieldKind !== 'message') return;
+  const inner = fieldOf(outer.message, innerName);
+  if (inner !== undefined && !message.get(outer).isSet(inner)) message.clear(outer);
 }
 
 function checkPath(schema: DescMessage, path: string, rule: MaskRule): void {

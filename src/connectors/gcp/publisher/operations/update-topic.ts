@@ -23,6 +23,7 @@ const RULE = {
     'ingestion_data_source_settings',
     'message_transforms',
   ]),
+  essential: new Set(['schema_settings.schema']),
 };
 
 const REGION_PATHS = new Set([

@@ -1,13 +1,14 @@
 import { create } from '@bufbuild/protobuf';
 import type { ChannelName } from '../../../../core/channel-name.ts';
 import { pageOfListing } from '../../requests/paging.ts';
-import { parseProject, resourceName } from '../../names/resource-names.ts';
+import { parseProject } from '../../names/resource-names.ts';
 import type { GcpServices } from '../../services.ts';
 import {
   ListSnapshotsResponseSchema,
   type ListSnapshotsRequest,
   type ListSnapshotsResponse,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { shownSnapshot } from '../snapshot-view.ts';
 
 /** Lists a project's snapshots by id. */
 export function listSnapshots(
@@ -26,9 +27,6 @@ export function listSnapshots(
     },
     request,
   );
-  const shown = items.map(({ id, resource }) => ({
-    ...resource,
-    name: resourceName(project, 'snapshots', id),
-  }));
+  const shown = items.map((info) => shownSnapshot(catalog, info, project));
   return create(ListSnapshotsResponseSchema, { snapshots: shown, nextPageToken });
 }

@@ -4,13 +4,14 @@ import { masked } from '../../requests/field-mask.ts';
 import { checkLabels } from '../../requests/labels.ts';
 import { SNAPSHOT_KIND, snapshotResource } from '../../registry/records.ts';
 import { SNAPSHOT_LIFE_MS } from '../../registry/snapshots.ts';
-import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import { parseResourceName } from '../../names/resource-names.ts';
 import type { GcpServices } from '../../services.ts';
 import {
   SnapshotSchema,
   type Snapshot,
   type UpdateSnapshotRequest,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
+import { shownSnapshot } from '../snapshot-view.ts';
 
 const RULE = { request: 'UpdateSnapshotRequest', mutable: new Set(['labels', 'expire_time']) };
 
@@ -19,7 +20,7 @@ const RULE = { request: 'UpdateSnapshotRequest', mutable: new Set(['labels', 'ex
  * snapshot's creation.
  */
 export async function updateSnapshot(
-  { broker, clock, snapshots }: GcpServices,
+  { broker, catalog, clock, snapshots }: GcpServices,
   { snapshot: patch, updateMask }: UpdateSnapshotRequest,
 ): Promise<Snapshot> {
   if (patch === undefined) throw invalidArgument('The UpdateSnapshotRequest must have a snapshot.');
@@ -36,5 +37,5 @@ export async function updateSnapshot(
   const value = { ...record, resource: snapshotResource(changed) };
   await broker.change([{ do: 'put', kind: SNAPSHOT_KIND, key: id, value, expected: version }]);
   const { project } = parseResourceName(patch.name, 'snapshots');
-  return { ...changed, name: resourceName(project, 'snapshots', id) };
+  return shownSnapshot(catalog, { id, record, resource: changed }, project);
 }

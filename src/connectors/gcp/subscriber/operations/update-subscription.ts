@@ -1,6 +1,7 @@
 import { invalidArgument } from '../../errors.ts';
 import { masked } from '../../requests/field-mask.ts';
 import { parseResourceName, resourceName } from '../../names/resource-names.ts';
+import { EXPORTS } from '../../registry/subscription-rules.ts';
 import type { GcpServices } from '../../services.ts';
 import {
   SubscriptionSchema,
@@ -26,6 +27,10 @@ const RULE = {
     'retry_policy',
     'enable_exactly_once_delivery',
     'message_transforms',
+  ]),
+  essential: new Set([
+    'dead_letter_policy.dead_letter_topic',
+    ...EXPORTS.map(({ field, target }) => `${field}.${target}`),
   ]),
 };
 
