@@ -100,7 +100,7 @@ describe('MaximumMessageSize of a topic', () => {
     expect((await queues.receive(url, { WaitTimeSeconds: 20 }))[0]?.Body).toHaveLength(1_048_576);
   });
 
-  it('above 256 KiB allows 100 subscriptions, all of them queues', async () => {
+  it('above 256 KiB allows 100 subscriptions, and no webhook', async () => {
     const topic = await topics.create({ MaximumMessageSize: '262145' });
     const expectRefusal = async (call: Promise<unknown>): Promise<void> =>
       expect((await refusal(call)).message).toContain('MaximumMessageSize');

@@ -23,6 +23,17 @@ function startSubscribed(endpoint: string) {
 }
 
 describe('an SNS subscription with the protocol lambda', () => {
+  it('gets a message of 1 MiB from a topic that allows it', async () => {
+    const handler = await startHandler();
+    const { aws } = await startWithTriggers({ functions: [{ name: 'Notify', endpoint: handler.url }] });
+    await aws.topics.create({ MaximumMessageSize: '262145' }, 'events');
+    await aws.sns.send(new SubscribeCommand({ TopicArn, Protocol: 'lambda', Endpoint: FUNCTION_ARN }));
+    await aws.topics.set(TopicArn, 'MaximumMessageSize', '1048576');
+    const Message = 'x'.repeat(1_048_576);
+    await aws.topics.publish(TopicArn, Message);
+    expect((await handler.next()).records).toMatchObject([{ Sns: { Message } }]);
+  });
+
   it("sends Lambda's SNS event, and refuses what it cannot deliver", async () => {
     const handler = await startHandler();
     const { aws, clock, running } = await startWithTriggers({

@@ -14,6 +14,7 @@ const CAPTURE_RESOURCES_MAX = 10_000;
 /** The range and the default of the attribute MaximumMessageSize. */
 export const MESSAGE_BYTES = { min: 1_024, max: 1_048_576, default: 262_144 } as const;
 const LARGE_MESSAGE_SUBSCRIPTIONS_MAX = 100;
+const LARGE_MESSAGE_PROTOCOLS = new Set(['sqs', 'firehose', 'lambda']);
 
 export function messageBytesMax(attributes: Readonly<Record<string, string>>): number {
   return Number(attributes['MaximumMessageSize'] ?? MESSAGE_BYTES.default);
@@ -29,12 +30,12 @@ export function checkLargeMessageSubscriptions(
 ): void {
   if (
     subscriptions.length <= LARGE_MESSAGE_SUBSCRIPTIONS_MAX &&
-    subscriptions.every(({ protocol }) => protocol === 'sqs')
+    subscriptions.every(({ protocol }) => LARGE_MESSAGE_PROTOCOLS.has(protocol))
   )
     return;
   throw invalidSnsParameter(
     `MaximumMessageSize: a topic with a value above ${MESSAGE_BYTES.default} can have at most ` +
-      `${LARGE_MESSAGE_SUBSCRIPTIONS_MAX} subscriptions, and all of them must be SQS queues`,
+      `${LARGE_MESSAGE_SUBSCRIPTIONS_MAX} subscriptions, and all of them must be SQS, Firehose or Lambda subscriptions`,
   );
 }
 
