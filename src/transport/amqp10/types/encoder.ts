@@ -126,7 +126,7 @@ export class Encoder {
     else if (one.type === 'list' || one.type === 'map' || one.type === 'array') {
       const start = this.#beginCompound(widestCode(one.type));
       this.endCompound(start, this.#elements(one));
-    } else if (one.type === 'boolean') this.boolean(one.value);
+    } else if (one.type === 'boolean' && one.isWide === undefined) this.boolean(one.value);
     else if (one.type === 'uint') this.uint(one.value);
     else if (one.type === 'binary') this.binary(one.value);
     else if (one.type === 'ulong' && one.value === 0n) this.byte(0x44);

@@ -6,7 +6,8 @@ export type MapEntry = readonly [key: Value, value: Value];
 /** A value of the AMQP 1.0 type system (part 1 of the standard). It keeps the exact type, so decoding and encoding lose nothing. */
 export type Value =
   | { readonly type: 'null'; readonly value: null }
-  | { readonly type: 'boolean'; readonly value: boolean }
+  /** With `isWide`, it is written as the code 0x56 and a byte. */
+  | { readonly type: 'boolean'; readonly value: boolean; readonly isWide?: true }
   | { readonly type: NumberType; readonly value: number }
   /** A timestamp is in Unix ms. */
   | { readonly type: 'ulong' | 'long' | 'timestamp'; readonly value: bigint }

@@ -2,7 +2,7 @@
 import type { Link } from '../../../../transport/amqp10/dialect.ts';
 import type { NodeReply, NodeRequest, RequestNodes } from '../../../../transport/amqp10/request-nodes.ts';
 import { AmqpError, CONDITIONS } from '../../../../transport/amqp10/types/errors.ts';
-import { as, NULL, of } from '../../../../transport/amqp10/types/value.ts';
+import { as, NULL, of, type Value } from '../../../../transport/amqp10/types/value.ts';
 import { isTransient } from '../../errors.ts';
 import type { TranslatedChannel } from '../../translated/channel.ts';
 import type { TranslatedConnection } from '../../translated/connection.ts';
@@ -97,8 +97,16 @@ async function answer(
   return {
     properties: { subject: String(result.status) },
     applicationProperties: { 'http:response': of.string('1.1') },
-    body: { kind: 'value', value: result.body },
+    body: { kind: 'value', value: withWideBooleans(result.body) },
   };
+}
+
+/** RabbitMQ writes the booleans of its answers in this form. Its JavaScript client reads them as numbers, and compares them with 1. */
+function withWideBooleans(one: Value): Value {
+  if (one.type === 'boolean') return { ...one, isWide: true };
+  if (one.type === 'list') return { ...one, value: one.value.map(withWideBooleans) };
+  if (one.type !== 'map') return one;
+  return { ...one, value: one.value.map(([key, value]) => [key, withWideBooleans(value)]) };
 }
 
 /** Replaces the connection's token before it expires. */
