@@ -44,6 +44,7 @@ export const QUEUE_ARGUMENTS = argumentsWith({
   'x-queue-type': choice('classic', 'quorum', 'stream'),
   'x-queue-version': 'number',
   'x-single-active-consumer': 'boolean',
+  'x-stream-initial-offset': 'number',
   'x-stream-max-segment-size-bytes': 'number',
 });
 

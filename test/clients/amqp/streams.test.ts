@@ -56,6 +56,38 @@ async function read(port: number, where: ReturnType<typeof offset>): Promise<rea
   return bodiesOf(answers);
 }
 
+describe('a stream with x-stream-initial-offset', () => {
+  const from = (value: bigint) => ({
+    durable: true,
+    arguments: new Map(stream().arguments).set('x-stream-initial-offset', { tag: 'l', value }),
+  });
+
+  it.each([700n, 2n ** 62n - 1n])('numbers its messages from %s', async (first) => {
+    await raw.declare('s', from(first));
+    await fill(['a', 'b', 'c']);
+    expect(await read(server.port, offset({ tag: 'l', value: first + 1n }))).toEqual(['b', 'c']);
+    expect(await read(server.port, offset({ tag: 'l', value: 1n }))).toEqual(['a', 'b', 'c']);
+    await raw.call(1, 'basic.qos', { prefetchSize: 0, prefetchCount: 1, global: false });
+    await raw.consume('s', 't', offset(text('last')));
+    expect(await raw.answer()).toContain(String(first + 2n));
+  });
+
+  it.each([
+    ['a negative offset', from(-1n), 'value_negative'],
+    ['an offset that is too large', from(2n ** 62n), 'value_too_large'],
+    ['another offset than before', from(2n ** 62n - 2n), 'inequivalent arg'],
+    ['no offset after one', stream(), 'inequivalent arg'],
+  ])('refuses %s', async (_, declaration, why) => {
+    if (why === 'inequivalent arg') await raw.declare('s', from(2n ** 62n - 1n));
+    expect(await raw.declare('s', declaration)).toMatch(new RegExp(`^CH 406 .*${why}`));
+  });
+
+  it('is the only type of queue that takes the argument', async () => {
+    const declaration = { arguments: table({ 'x-stream-initial-offset': 1 }) };
+    expect(await raw.declare('q', declaration)).toMatch(/^CH 406 .*rabbit_classic_queue/);
+  });
+});
+
 describe('a stream', () => {
   it(
     'keeps its messages and their offsets over a restart, and other protocols read it as a log',

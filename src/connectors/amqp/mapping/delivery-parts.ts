@@ -5,6 +5,7 @@ import { withIntegerHeader } from './extra-header.ts';
 import { foreignParts } from './foreign-message.ts';
 import { type MessageParts, partsOf } from './message-origin.ts';
 import { countsOnlyFailures } from './requeues.ts';
+import { initialOffsetOf } from './queue-arguments.ts';
 import { PREFIX } from './queue-channel.ts';
 import type { AmqpConfig } from '../config.ts';
 
@@ -41,8 +42,11 @@ export function deliveryParts(
         : Math.max(receiveCount - 1, 1);
       return withIntegerHeader(counted, 'x-acquired-count', acquired, frameMax);
     }
-    case 'stream':
-      return withIntegerHeader(parts, 'x-stream-offset', delivery.sequence - 1, frameMax);
+    case 'stream': {
+      const initial = initialOffsetOf(queue.arguments);
+      const offset = initial === 0n ? delivery.sequence - 1 : initial + BigInt(delivery.sequence - 1);
+      return withIntegerHeader(parts, 'x-stream-offset', offset, frameMax);
+    }
   }
 }
 

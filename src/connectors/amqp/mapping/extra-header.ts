@@ -12,7 +12,7 @@ const FLAG_HEADERS = 0x20;
 export function withIntegerHeader(
   parts: MessageParts,
   name: string,
-  value: number,
+  value: number | bigint,
   frameMax: number,
 ): MessageParts {
   const { properties } = parts;
@@ -36,7 +36,7 @@ export function withIntegerHeader(
   return { route: parts.route, properties: out, sections: parts.sections };
 }
 
-function integerEntry(name: string, value: number): Buffer {
+function integerEntry(name: string, value: number | bigint): Buffer {
   const entry = Buffer.alloc(1 + name.length + 1 + 8);
   entry[0] = name.length;
   entry.write(name, 1, 'latin1');

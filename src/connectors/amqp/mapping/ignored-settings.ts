@@ -28,6 +28,7 @@ export const EFFECTIVE = {
     'max-priority',
     'queue-type',
     'single-active-consumer',
+    'stream-initial-offset',
   ].map((name) => `x-${name}`),
   'exchange argument': ['alternate-exchange', 'x-delayed-type', 'hash-header', 'hash-property'],
   'consumer argument': ['x-consumer-timeout', 'x-priority', 'x-stream-offset'],

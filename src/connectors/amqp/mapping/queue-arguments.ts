@@ -10,6 +10,9 @@ import { QUEUE_TYPES, queueTypeOf, type QueueContext } from './queue-type.ts';
 /** Ten years, RabbitMQ's bound of durations. */
 export const DURATION_MS_MAX = 315_360_000_000;
 
+/** RabbitMQ's bound of `x-stream-initial-offset`. */
+const INITIAL_OFFSET_MAX = 2n ** 62n - 1n;
+
 const OVERFLOW: Readonly<Record<string, QueueSettings['overflow']>> = {
   'drop-head': 'drop-head',
   'reject-publish': 'reject',
@@ -37,6 +40,7 @@ export const COMPARED_QUEUE_ARGUMENTS: readonly string[] = [
   'x-queue-version',
   'x-max-age',
   'x-stream-max-segment-size-bytes',
+  'x-stream-initial-offset',
   'x-queue-type',
   'x-single-active-consumer',
   'x-delivery-limit',
@@ -57,7 +61,9 @@ export function checkQueueArguments(table: FieldTable, context: QueueContext): v
   queueSettings(table, context);
   new ArgumentCheck(table, context).groups();
   if (queueTypeOf(table) === 'quorum') new ArgumentCheck(table, context).strategy();
-  if (queueTypeOf(table) === 'stream') streamSettings(table, context);
+  if (queueTypeOf(table) !== 'stream') return;
+  streamSettings(table, context);
+  new ArgumentCheck(table, context).initialOffset();
 }
 
 /** Throws 406, with RabbitMQ's texts, unless the argument is missing or a whole number from 0. */
@@ -193,6 +199,13 @@ class ArgumentCheck {
     throw this.invalid('x-dead-letter-strategy', 'invalid_dlx_strategy');
   }
 
+  initialOffset(): void {
+    const name = 'x-stream-initial-offset';
+    this.integer(name, 0, Infinity);
+    const offset = longOf(this.#table.get(name)) ?? 0n;
+    if (offset > INITIAL_OFFSET_MAX) throw this.invalid(name, `{value_too_large,${offset}}`);
+  }
+
   groups(): void {
     const mode = this.text('x-group-mode');
     const header = this.text('x-group-header');
@@ -264,6 +277,19 @@ export function streamSettings(table: FieldTable, context: QueueContext): Partia
     ...(retentionMs === undefined ? {} : { retentionMs }),
     ...(retentionBytes === undefined ? {} : { retentionBytes }),
   };
+}
+
+/** The offset of a stream's first message. An earlier release may have stored an invalid one, which counts as 0. */
+export function initialOffsetOf(table: FieldTable): bigint {
+  const offset = longOf(table.get('x-stream-initial-offset')) ?? 0n;
+  return offset >= 0n && offset <= INITIAL_OFFSET_MAX ? offset : 0n;
+}
+
+/** Like `integerOf`, with every digit of a 64-bit number. */
+export function longOf(field: FieldValue | undefined): bigint | undefined {
+  if (field?.tag === 'l' || field?.tag === 'L') return field.value;
+  const value = field && integerOf(field);
+  return value === undefined ? undefined : BigInt(value);
 }
 
 /** The whole number in a field of an integer type. */

@@ -57,6 +57,7 @@ const KNOWN_ARGUMENTS: Readonly<Record<QueueType, ReadonlySet<string>>> = {
     'x-max-age',
     'x-stream-max-segment-size-bytes',
     'x-stream-filter-size-bytes',
+    'x-stream-initial-offset',
     'x-initial-cluster-size',
   ]),
 };

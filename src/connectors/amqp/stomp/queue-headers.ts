@@ -32,6 +32,7 @@ const QUEUE_ARGUMENTS: Readonly<Record<string, Convert>> = {
   'x-message-ttl': integer,
   'x-queue-type': text,
   'x-stream-filter-size-bytes': integer,
+  'x-stream-initial-offset': integer,
   'x-stream-max-segment-size-bytes': integer,
 };
 

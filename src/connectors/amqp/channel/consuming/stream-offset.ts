@@ -1,13 +1,13 @@
 import type { BrokerView } from '../../../../core/broker-api.ts';
-import { ageMs, integerOf } from '../../mapping/queue-arguments.ts';
+import { ageMs, initialOffsetOf, longOf } from '../../mapping/queue-arguments.ts';
 import type { Queue } from '../../model/types.ts';
 import { type FieldTable, type FieldValue, decodeString } from '../../wire/field-table.ts';
 import { ReplyError } from '../../wire/reply.ts';
 
 /**
  * The sequence at which a stream consumer starts, from its `x-stream-offset`: `first`, `last`,
- * `next` (the default), an offset, a timestamp, or an interval before now such as `1h`. An offset
- * is the sequence minus one. Throws 406 for any other value.
+ * `next` (the default), an offset, a timestamp, or an interval before now such as `1h`. The stream's
+ * initial offset has the sequence 1. Throws 406 for any other value.
  */
 export function streamSequence<T>(
   parts: {
@@ -25,8 +25,8 @@ export function streamSequence<T>(
   const last = broker.logStats(channel)?.lastSequence ?? 0;
   if (field === undefined) return last + 1;
   if (field.tag === 'T') return sequenceAt(Number(field.value) * 1000);
-  const offset = integerOf(field);
-  if (offset !== undefined) return Math.max(offset, 0) + 1;
+  const offset = longOf(field);
+  if (offset !== undefined) return Math.max(Number(offset - initialOffsetOf(queue.arguments)), 0) + 1;
   const text = decodeString(field);
   switch (text) {
     case 'first':
