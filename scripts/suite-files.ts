@@ -56,7 +56,7 @@ export const HEAVY = files([
   'system/other-languages/recovery/*',
   'system/other-languages/service-bus/*',
   'system/other-languages/stomp/clients',
-  'system/cluster/{amqp-nodes,amqp-transfer,cut-off,eventbridge,growth,kafka-transfer,memory-at-rest,node-life,waiting-consumers}',
+  'system/cluster/{amqp-nodes,amqp-transfer,cut-off,eventbridge,growth,kafka-transfer,memory-at-rest,node-life,turns-and-moves,waiting-consumers}',
   // Faults of real nodes and NATS servers in real time. CI keeps one failover, and simulates the rest.
   'system/cluster/{amqp-failover,amqp-groups,amqp-outages,controller-failure,kafkajs-retries,term-scoped-leases,wrong-clock}',
   'system/nats/{engine,failed-server,replicas,stream-leaders}',
