@@ -3,7 +3,7 @@ const outside = (layers) => `^src/(?!(${layers})/)`;
 
 /** The parts of the core, from the bottom up. A part imports only itself and those before it, type imports included. */
 const CORE_ORDER = [
-  '(batch-types|browse-types|call-types|channel-name|commit-types|dead-letter-types|drop-reasons|errors|group-names|group-types|lease-ends|lock-types|log-types|message|message-codec|progress-types|queue-stats-types|queue-types|reclaim-types|waiting-types|unpin-deliveries|window-types)\\.ts$',
+  '(batch-types|browse-types|call-types|channel-name|commit-types|dead-letter-types|drop-reasons|errors|group-names|group-types|lease-ends|lock-types|log-types|message|message-codec|progress-types|queue-stats-types|queue-types|reclaim-types|send-types|waiting-types|unpin-deliveries|window-types)\\.ts$',
   'ports/',
   'records/',
   'strict/',

@@ -105,7 +105,7 @@ export async function testPartition(clock: ManualClock): Promise<TestPartition> 
     ended: ended.promise,
     end: () => ended.resolve(undefined),
     send: (messages, options) => broker.send(messages, options),
-    admit: async (request) => void (await broker.admit(request)),
+    admit: (request) => broker.admit(request).then(() => undefined),
     receive: (request) => broker.receive(request),
     consume: (request) => broker.consume(request),
     settle: (request) => broker.settle(request),

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { message, named, Partitions } from '../../../../test/support/core/peer-brokers.ts';
 import { MemoryAccount } from '../../../base/memory/account.ts';
+import { BrokerError } from '../../../core/errors.ts';
 import type { QueueSettings } from '../../../core/queue-types.ts';
 import type { SendOptions } from '../../../core/send-types.ts';
 import { StorageQuotas } from '../../../core/storage-quotas/storage-quotas.ts';
@@ -141,7 +142,7 @@ describe('a fan-out of several entries', () => {
     };
     const code = await store({ form: 'send' }, fillDisk, PART_WAIT.retryMs).then(
       () => undefined,
-      (error: { errorCode: string }) => error.errorCode,
+      (error: unknown) => BrokerError.from(error).errorCode,
     );
     expect([counts(), code]).toEqual([expected, errorCode]);
   });
