@@ -7,6 +7,7 @@ import { commitOffsets, consumeInGroup } from './clients/kafka.ts';
 import { createSnapshot, seekSubscription } from './clients/pubsub.ts';
 import { compare, formatMessage, Violation, type Received } from './compare.ts';
 import { converse } from './conversations/index.ts';
+import { playFlow } from './flows/index.ts';
 import { countQueues } from './invariants.ts';
 import { excuse } from './known-faults.ts';
 import { kindName } from './model/model.ts';
@@ -98,6 +99,7 @@ const ACTIONS: {
   delete: (world, { name, ifEmpty }) =>
     ifEmpty ? deleteIfEmpty(world, name) : deleteResource(world, world.model.deleted.get(name)!),
   retire,
+  flow: playFlow,
   purge: (world, { name }) => purgeResource(world, world.model.get(name)),
   send,
   receive,

@@ -1,4 +1,5 @@
 /* The language of scripts. A script is plain data, so it can be printed, shrunk and replayed. */
+import type { Flow } from './flow-script.ts';
 import type { Filter, Options } from './options.ts';
 import type { Busy, Retirement } from './race-script.ts';
 import type { RouteOptions, RouteSteps } from './route-script.ts';
@@ -139,6 +140,7 @@ export interface Steps extends RouteSteps<Resource, Send> {
   /** With `ifEmpty`, an AMQP client deletes the queue, and must be refused if it has messages. */
   delete: { readonly name: string; readonly ifEmpty?: boolean | undefined };
   retire: Retirement;
+  flow: Flow;
   purge: { readonly name: string };
   send: Send;
   /** Takes the first `count` ready messages, or all. `outcomeOf` chooses each one's outcome. */

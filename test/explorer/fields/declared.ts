@@ -95,3 +95,22 @@ export function declaredOptions(manager: ResourceManager): Set<string> {
     ...Object.entries(FURTHER).flatMap(([kind, paths]) => under(`${kind} `, paths)),
   ]);
 }
+
+/** These change through their protocol's own API. */
+const CHANGED_ELSEWHERE = ['amqp-policy', 'kafka-group'];
+
+/** The options that can change while their resource exists. */
+export function changeableOptions(manager: ResourceManager): string[] {
+  const updatable = manager.kinds.filter((kind) => manager.collection(kind).operations?.update !== undefined);
+  const fixed = updatable.flatMap((kind) =>
+    manager
+      .collection(kind)
+      .description.fields.flatMap(({ path, fixed }) => (fixed ? `${kind} ${path.join('.')}` : [])),
+  );
+  return [...declaredOptions(manager)].filter((option) => {
+    const [kind, path] = option.split(' ');
+    return (
+      path !== undefined && [...updatable, ...CHANGED_ELSEWHERE].includes(kind!) && !fixed.includes(option)
+    );
+  });
+}

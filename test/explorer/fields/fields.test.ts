@@ -1,38 +1,16 @@
-import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { ResourceManager } from '../../../src/connectors/kit/resources/resource-manager.ts';
-import { startServer, urlOf } from '../../support/broker/server.ts';
+import { beforeAll, describe, expect, it } from 'vitest';
 import { Explorer } from '../explorer.ts';
 import { hasRestarts } from '../generate/compose.ts';
 import { SHAPES } from '../generate/shapes/index.ts';
 import { declaredOptions } from './declared.ts';
 import { generatedOptions } from './generated.ts';
-import { EXEMPT } from './left-out.ts';
+import { covers, EXEMPT } from './left-out.ts';
+import { withEveryKind } from './manager.ts';
 
 /** The sample has as many seeds as there are shapes, and then grows until it has every option. */
 const SCRIPTS_MAX = 1_500;
 
 const ENTRIES = Object.values(EXEMPT).flat();
-
-/** An entry also stands for the fields inside its field, and `*` for any kind. */
-function covers(entry: string, option: string): boolean {
-  return `${option}.`.startsWith(`${entry.replace('*', option.split(' ')[0]!)}.`);
-}
-
-/** The admin API builds the only manager that has all kinds. */
-async function readDeclarations(): Promise<Set<string>> {
-  const extend = vi.spyOn(ResourceManager.prototype, 'with');
-  const server = await startServer({ alone: true });
-  try {
-    const response = await fetch(`${urlOf(server, 'api')}/api/v1/resource-kinds`);
-    const { kinds } = (await response.json()) as { kinds: { kind: string }[] };
-    const manager: ResourceManager = extend.mock.results.at(-1)!.value;
-    expect(manager.kinds).toEqual(kinds.map(({ kind }) => kind));
-    return declaredOptions(manager);
-  } finally {
-    extend.mockRestore();
-    await server.stop();
-  }
-}
 
 describe("the explorer's scripts", () => {
   const generated = new Set<string>();
@@ -41,7 +19,7 @@ describe("the explorer's scripts", () => {
 
   beforeAll(async () => {
     const explorer = new Explorer();
-    declared = [...(await readDeclarations())];
+    declared = [...(await withEveryKind(declaredOptions))];
     missing = declared.filter((option) => !ENTRIES.some((entry) => covers(entry, option)));
     for (const option of generatedOptions(await new Explorer({ isCluster: true }).generate(0)))
       generated.add(option);

@@ -33,3 +33,9 @@ export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
   ],
   ...EXEMPT_SETTINGS,
 };
+
+/** An entry also stands for the fields inside its kind or field, and `*` for any kind. */
+export function covers(entry: string, option: string): boolean {
+  const kind = option.split(' ')[0]!;
+  return entry === kind || `${option}.`.startsWith(`${entry.replace('*', kind)}.`);
+}

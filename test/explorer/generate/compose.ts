@@ -17,7 +17,8 @@ const CLUSTER_SYSTEMS_PER_RESTART = 6;
 /** What these steps leave behind is lost more easily than a message. */
 const SUBTLE_STEPS = /^(?!create|send|advance|foresee|select)/;
 /** These need the clock to themselves, have their own restart, or are too large. */
-const UNSHARED_SHAPES = /^(states|everyEnd|conversations|busyStop|versions|quotas|shareGroups locks \w)/;
+const UNSHARED_SHAPES =
+  /^(states|everyEnd|conversations|busyStop|versions|quotas|limits|wideFanOut|stalledConsumer|takingTurns|plannedMove|departures|changes|reconfiguration|shareGroups locks \w)/;
 
 export function hasRestarts(seed: number): boolean {
   return (seed + 1) % SEEDS_PER_ROUND === 0;

@@ -36,10 +36,27 @@ function* simplerSends<T extends Send>(send: T): Generator<T> {
       yield { ...send, messages: send.messages.with(i, simpler) };
 }
 
+function* simplerFlows(step: Step<'flow'>): Generator<Step> {
+  if ('keys' in step && step.keys > 1) yield { ...step, keys: 1 };
+  if ('batch' in step && step.batch > 1) yield { ...step, batch: 1 };
+  if ('holdMs' in step && step.holdMs > 0) yield { ...step, holdMs: 0 };
+  if (step.is === 'squeeze' && step.pauseMs > 0) yield { ...step, pauseMs: 0 };
+  if (step.is === 'turns' && step.members.length > 1)
+    for (const members of shorter(step.members)) yield { ...step, members };
+  if (step.is === 'plannedMove')
+    for (const consumers of shorter(step.consumers)) yield { ...step, consumers };
+  if (step.is === 'reconfiguration')
+    for (const entries of shorter(Object.entries(step.environment)))
+      yield { ...step, environment: Object.fromEntries(entries) };
+  if (step.is === 'change' && step.state !== 'waiting') yield { ...step, state: 'waiting' };
+  if (step.is === 'change' && step.before !== null && step.after !== null) yield { ...step, before: null };
+}
+
 function* simplerSteps(step: Step): Generator<Step> {
   if (step.do === 'send') yield* simplerSends(step);
   if (step.do === 'create') yield* withoutOneField(step, ['do', 'name', 'from', 'to']);
   if (step.do === 'receive') for (const outcomes of shorter(step.outcomes)) yield { ...step, outcomes };
+  if (step.do === 'flow') yield* simplerFlows(step);
   if (step.do === 'retire') {
     for (const ways of shorter(step.ways)) yield { ...step, ways };
     for (const afterMs of shorter(step.afterMs)) yield { ...step, afterMs };

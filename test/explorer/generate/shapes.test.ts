@@ -272,7 +272,10 @@ it('delivers messages to a client in every shape', () => {
   expect(
     SHAPES.map(({ name }) => name).filter(
       (name) =>
-        !occurs(name, (got, step) => got.length > 0 || /converse|retire/.test(step.do) || 'traffic' in step),
+        !occurs(
+          name,
+          (got, step) => got.length > 0 || /converse|retire|flow/.test(step.do) || 'traffic' in step,
+        ),
     ),
   ).toEqual([]);
 });

@@ -7,6 +7,7 @@ import { REFERENCES } from './kind.ts';
 import { kindName, type Model } from './model.ts';
 import { interruptMembers } from './kinds/kafka-share.ts';
 import { isRefusedByQuota } from './quota.ts';
+import { assumeFlow } from './flows.ts';
 import { assumeBusy, assumeRetirement } from './races.ts';
 import { advance, blocksGroup, comeToRest, receive } from './receiving.ts';
 import { consume, redrive, seek, snapshot } from './replays.ts';
@@ -163,6 +164,10 @@ const EFFECTS: { readonly [Name in StepName]: (model: Model, step: Step<Name>) =
   },
   retire(model, step) {
     assumeRetirement(model, step);
+    return {};
+  },
+  flow(model, step) {
+    assumeFlow(model, step);
     return {};
   },
   purge(model, { name }) {

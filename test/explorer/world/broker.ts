@@ -3,7 +3,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Login } from '../../support/uniform-clients/client.ts';
+import type { Endpoint, Login } from '../../support/uniform-clients/client.ts';
 import { EVERY_LISTENER, spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 import { startNats, type NatsServers } from '../../support/cluster/nats-server.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
@@ -152,6 +152,18 @@ export class Broker {
     return this.#nodes.at(-1)!.port(listener);
   }
 
+  /** The controller's leader comes first. */
+  get nodes(): readonly BrokerProcess[] {
+    return this.#nodes;
+  }
+
+  /** For clients that stay with one node. The index wraps around, and -1 is the node of `port`. */
+  endpointAt(index: number): Endpoint {
+    const node = this.#nodes.at(index % this.#nodes.length)!;
+    const { login, clockOffsetMs } = this;
+    return { port: (listener) => node.port(listener), login, clockOffsetMs, now: () => this.now() };
+  }
+
   get controller(): BrokerProcess {
     return this.#nodes[0]!;
   }
@@ -289,6 +301,13 @@ export class Broker {
         synced.add((await this.api<ClusterState>('GET', `/cluster?channel=${name}`)).channel.partition);
     } while (this.setup.isCluster && synced.size < PARTITIONS);
     for (const name of queues) await this.api('DELETE', `/queues/${name}?force=true`);
+  }
+
+  /** Whether the node with this index leads the channel's partition. */
+  async leads(index: number, channel: string): Promise<boolean> {
+    const path = `/cluster?channel=${encodeURIComponent(channel)}`;
+    const state = await this.api<ClusterState>('GET', path, undefined, this.#nodes[index]);
+    return state.partitions[state.channel.partition]!.owner === state.node;
   }
 
   /** With logins, the metrics need one too. */

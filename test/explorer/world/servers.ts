@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer as createHttpServer, type IncomingHttpHeaders } from 'node:http';
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-abstract class LocalServer {
+export abstract class LocalServer {
   protected abstract readonly server: Server;
   readonly #sockets = new Set<Socket>();
 

@@ -13,7 +13,7 @@ export interface Probe {
 
 export const probe = (settings: Probe['settings'], run: Probe['run']): Probe => ({ settings, run });
 
-function formatValue(given: Value | ValueAt, serverUrl: string): string {
+export function formatValue(given: Value | ValueAt, serverUrl: string): string {
   const value = typeof given === 'function' ? (given as ValueAt)(serverUrl) : given;
   return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }

@@ -1,10 +1,12 @@
 import { CONVERSATIONS } from '../../conversations/index.ts';
+import { FLOW_SETTINGS } from '../../flows/setups.ts';
 import { QUOTA_SETTINGS } from '../../model/capped.ts';
 import { VERSION_SETTING } from '../../model/rabbitmq.ts';
 import type { Setup } from '../../script.ts';
 import { GENERATED_KINDS, type Builder } from '../builder.ts';
 import { SUBSCRIBERS } from '../exercise.ts';
 import * as applications from './applications.ts';
+import * as flows from './flows.ts';
 import * as options from './options.ts';
 import { QUOTA_VARIETIES, quotas } from './quotas.ts';
 import * as races from './races.ts';
@@ -26,6 +28,8 @@ export interface Shape {
 const TOPICS = Object.keys(SUBSCRIBERS);
 const QUEUES = ['amqp-queue', 'sqs-queue', 'native-queue', 'servicebus-queue', 'pubsub-subscription'];
 const times = (count: number, variety = ''): string[] => Array<string>(count).fill(variety);
+
+const roomy = (): Setup['settings'] => FLOW_SETTINGS.roomy;
 
 function conversations(b: Builder, protocol: string): void {
   for (const { name } of CONVERSATIONS[protocol]!)
@@ -105,6 +109,14 @@ const FAMILIES: readonly Family[] = [
   [versions, ['3.13', '4.0', '4.2', '4.3', '4.4'], (version) => ({ [VERSION_SETTING]: version })],
   [shareGroups, SHARE_VARIETIES],
   [quotas, QUOTA_VARIETIES, () => QUOTA_SETTINGS],
+  [flows.limits, flows.LIMIT_VARIETIES, flows.limitSettings],
+  [flows.wideFanOut, flows.WIDE_VARIETIES, flows.wideSettings],
+  [flows.stalledConsumer, times(1), roomy],
+  [flows.takingTurns, flows.TURN_VARIETIES, roomy],
+  [flows.plannedMove, times(1), roomy],
+  [flows.departures, ['roomy', 'throttled'], (setup) => FLOW_SETTINGS[setup as 'roomy' | 'throttled']],
+  [flows.changes, times(2), roomy],
+  [flows.reconfiguration, times(1)],
   [races.busyStop, [...times(3, 'restart'), 'kill']],
   [
     races.retirement,
