@@ -8,7 +8,7 @@ import { EventLog } from '../log/event-log.ts';
 import type { LogService } from '../log/log-service.ts';
 import type { LogSettings } from '../log-types.ts';
 import { featuresInUse, formatFor, newestFeatureFormat, STORE_FORMAT } from '../ports/store-features.ts';
-import type { DedupEntry, GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { DedupEntry, Queue } from '../queue/state/grouped-queue.ts';
 import { KeyedGroups } from '../queue/state/keyed-groups.ts';
 import { CHUNK_SLOTS, State } from '../queue/state/message-table.ts';
 import type { QueueService } from '../queue/queue-service.ts';
@@ -22,7 +22,7 @@ import { CheckpointImage } from './checkpoint-image.ts';
 import { restoreTable } from './table-image.ts';
 import { LOG_LIST } from './log-rows.ts';
 import { readPagedLogs, writePagedLogs } from './page-checkpoint.ts';
-import { assertCounts } from './checkpoint-counts.ts';
+import { assertLogCounts } from './checkpoint-counts.ts';
 
 /*
  * Checkpoint layout: magic, version, length of the description, the description (channels, settings, lists,
@@ -57,13 +57,8 @@ export function writeCheckpoint(
   w.u32(queues.channels.ids.next);
   w.varint(core.queues.directory.freeIds.length);
   for (const id of core.queues.directory.freeIds) w.u32(id);
-  const groupedQueues: GroupedQueue[] = [];
-  for (const queue of core.queues.byId.values()) {
-    if (!queue.isGroup && queue.groupedQueue.settings.durable) groupedQueues.push(queue.groupedQueue);
-  }
-  assertCounts(groupedQueues, logs.byId.values(), core.journal.violated);
-  w.varint(groupedQueues.length);
-  for (const groupedQueue of groupedQueues) writeGroupedQueue(w, groupedQueue, draft);
+  assertLogCounts(logs.byId.values(), core.journal.violated);
+  draft.queueRows.write(w);
   w.varint(arriving.length);
   for (const slot of arriving) w.varint(slot);
   writeExtras(w, core);
@@ -93,46 +88,6 @@ export function writeCheckpoint(
   const padding = new Uint8Array((8 - (length % 8)) % 8);
   const parts: Uint8Array[] = [head.buffer.subarray(0, HEAD_BYTES), ...description, padding];
   return new CheckpointImage(parts, table, Math.min(end, table.chunks.length * CHUNK_SLOTS));
-}
-
-/** Settings objects are immutable, so each is encoded once and reused in later checkpoints. */
-const ENCODED = new WeakMap<QueueSettings, Uint8Array>();
-
-function bytesOf(settings: QueueSettings): Uint8Array {
-  let bytes = ENCODED.get(settings);
-  if (bytes === undefined)
-    ENCODED.set(settings, (bytes = new TextEncoder().encode(JSON.stringify(settings))));
-  return bytes;
-}
-
-function writeGroupedQueue(
-  w: ByteWriter,
-  groupedQueue: GroupedQueue,
-  { dedup, tables }: CheckpointDraft,
-): void {
-  w.u32(groupedQueue.base.id);
-  w.text(groupedQueue.base.name);
-  w.block(bytesOf(groupedQueue.settings));
-  w.u64(Math.max(groupedQueue.nextSequence, groupedQueue.reservedBelow));
-  writeList(w, groupedQueue.delayed);
-  dedup.write(w, groupedQueue, (bytes) => tables.insert(w, bytes));
-  w.varint(groupedQueue.members.size);
-  for (const member of groupedQueue.members) {
-    w.u32(member.id);
-    if (member.isGroup) w.text(member.name);
-    w.varint(member.delayedCount);
-    w.varint(member.held);
-    w.u64(member.readyBytes);
-    const { lists } = member;
-    w.varint(lists.length);
-    for (const list of lists) writeList(w, list);
-  }
-}
-
-function writeList(w: ByteWriter, list: SlotList): void {
-  w.u32(list.head + 1);
-  w.u32(list.tail + 1);
-  w.u32(list.count);
 }
 
 function writeExtras(w: ByteWriter, core: CoreContext): void {

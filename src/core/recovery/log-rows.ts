@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../base/bytes.ts';
+import type { ByteWriter } from '../../base/bytes.ts';
 import { hasEntries } from '../../base/has-entries.ts';
 import { Slice } from '../../base/slices.ts';
 import type { SavedBatchState } from '../log/batches/batch-state.ts';
@@ -6,6 +6,7 @@ import type { EventLog } from '../log/event-log.ts';
 import type { LogService } from '../log/log-service.ts';
 import type { LogSettings } from '../log-types.ts';
 import { BATCH_TABLE, EVENT_TABLE, IndexTables, type Table } from './index-tables.ts';
+import { blockAfter, Runs, type Range } from './row-blocks.ts';
 
 /** The logs that are looked at in one step. */
 const STEP_LOGS = 32;
@@ -13,10 +14,6 @@ const STEP_LOGS = 32;
 export const PREPARED_LOGS_MIN = 1024;
 /** Each pass encodes the logs that have changed during the one before. */
 const PASSES_MAX = 3;
-/** Prepared rows are kept in blocks of about this size, so that no step copies a large buffer. */
-const BLOCK_BYTES = 256 * 1024;
-/** The rest is room for a block's last row. */
-const BLOCK_FULL_SHARE = 15 / 16;
 
 /** A list in a checkpoint with one row for each log. A row has a table of the log's index between its head and its tail. */
 export interface LogList {
@@ -52,12 +49,6 @@ export const BATCH_LOG_LIST: LogList = {
     w.text(JSON.stringify(batches?.save()));
   },
 };
-
-interface Range {
-  readonly block: ByteWriter;
-  readonly start: number;
-  readonly end: number;
-}
 
 interface Row extends Range {
   /** Where a long table belongs, which `IndexTables` prepares. Undefined if the row has its table. */
@@ -175,39 +166,12 @@ export class LogRows {
   }
 
   #encodeRow(list: LogList, log: EventLog): Row {
-    let block = this.#blocks.get(list);
-    if (block === undefined || block.length > BLOCK_BYTES * BLOCK_FULL_SHARE)
-      this.#blocks.set(list, (block = new ByteWriter(BLOCK_BYTES)));
+    const block = blockAfter(this.#blocks.get(list));
+    this.#blocks.set(list, block);
     const start = block.length;
     list.writeHead(block, log);
     const tableAt = IndexTables.writeIfShort(block, list.table, log.index) ? undefined : block.length;
     list.writeTail?.(block, log);
     return { block, start, end: block.length, tableAt };
-  }
-}
-
-/** Joins adjacent ranges, so that the rows of unchanged logs are inserted together. */
-class Runs {
-  readonly #insert: (bytes: Uint8Array) => void;
-  #block: ByteWriter | undefined;
-  #start = 0;
-  #end = 0;
-
-  constructor(insert: (bytes: Uint8Array) => void) {
-    this.#insert = insert;
-  }
-
-  add({ block, start, end }: Range): void {
-    if (block !== this.#block || start !== this.#end) {
-      this.flush();
-      this.#block = block;
-      this.#start = start;
-    }
-    this.#end = end;
-  }
-
-  flush(): void {
-    if (this.#block !== undefined) this.#insert(this.#block.buffer.subarray(this.#start, this.#end));
-    this.#block = undefined;
   }
 }
