@@ -285,6 +285,7 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     await this.#delays.start();
     this.#idleQueues ??= expireIdleQueues(this.#shared);
     await this.#cluster?.lead();
+    this.#supervise(this.#shared.topology.finishDeletions());
     shovels.start();
     shovels.reviewAll();
   }

@@ -18,6 +18,8 @@ export const VHOST_KIND = 'amqp.vhost';
 export const QUEUE_KIND = 'amqp.queue';
 export const EXCHANGE_KIND = 'amqp.exchange';
 export const BINDING_KIND = 'amqp.binding';
+/** See `orphaned-bindings.ts`. */
+export const ORPHANED_KIND = 'amqp.orphaned-bindings';
 export const POLICY_KIND = 'amqp.policy';
 export const OPERATOR_POLICY_KIND = 'amqp.operator-policy';
 

@@ -21,11 +21,13 @@ import {
   exchangeChange,
   QUEUE_KIND,
   queueChange,
+  ORPHANED_KIND,
   resourceKey,
 } from './records.ts';
 import { recorded, UNSHARED, type Sharing } from './sharing.ts';
 import {
   type Binding,
+  type Destination,
   type Exchange,
   type ExchangeDefinition,
   type BridgeQueue,
@@ -39,6 +41,7 @@ import { Vhosts } from './vhosts.ts';
 import { InternalSubscriptions } from './internal-subscriptions.ts';
 import type { Change } from '../../../core/registry/types.ts';
 import type { IdSource } from '../../../base/ids.ts';
+import { hasOrphanedBindings, removeOrphanedBindings, type OrphanedRecord } from './orphaned-bindings.ts';
 import { consumedRecords } from './transient.ts';
 
 export interface TopologyParts {
@@ -202,6 +205,8 @@ export class Topology {
         async (fence) => {
           const known = vhost.queues.get(name);
           if (known !== undefined) return known;
+          const removing = this.#removeOrphans(vhost, { kind: 'queue', name }, fence);
+          if (removing !== undefined) await removing;
           const definition = define(vhost.queueCount);
           this.mapping.noteNew(vhost.name, name);
           const release = vhost.expectQueue(name);
@@ -274,13 +279,12 @@ export class Topology {
     const { where, check, prepare, onCounted, ifEmpty = false, dropsLeased = false } = options;
     const selected = (): Queue[] =>
       [...new Set(names)].flatMap((name) => vhost.queues.get(name) ?? []).filter(where);
-    const bindings = (): Binding[] =>
-      selected().flatMap(({ name }) => [...vhost.bindingsTo({ kind: 'queue', name })]);
+    const ends = (): Destination[] => selected().map(({ name }) => ({ kind: 'queue', name }));
     const own = { exclusive: names.map((name) => queueLock(vhost, name)), prepare };
     await this.#remove(
       vhost,
       own,
-      () => removalOf(vhost, bindings(), this.sharing, options.keepsExchange),
+      () => removalOf(vhost, { ends: ends(), isKept: options.keepsExchange }, this.sharing),
       async (gone) => {
         const queues = selected();
         if (queues.length === 0) return;
@@ -319,6 +323,8 @@ export class Topology {
     const internalSubscriptions = isRestored ? undefined : this.#internalSubscriptions;
     await this.#locks.run({ exclusive: [exchangeLock(vhost, exchange.name)] }, async (fence) => {
       if (vhost.exchanges.has(exchange.name)) return;
+      const removing = this.#removeOrphans(vhost, { kind: 'exchange', name: exchange.name }, fence);
+      if (removing !== undefined) await removing;
       const awaited = isRestored ? [] : (this.#parts.awaitedBindings?.(vhost, exchange) ?? []);
       const record = recorded(this.sharing, exchange.durable, exchangeChange(vhost.name, exchange));
       if (record.length > 0) {
@@ -353,13 +359,7 @@ export class Topology {
    */
   async deleteExchange(vhost: Vhost, exchange: Exchange, check?: () => void): Promise<void> {
     const { name } = exchange;
-    const removal = (): Removal =>
-      removalOf(
-        vhost,
-        [...vhost.bindingsFrom(name), ...vhost.bindingsTo({ kind: 'exchange', name })],
-        this.sharing,
-        (source) => source === name,
-      );
+    const removal = (): Removal => removalOf(vhost, { ends: [{ kind: 'exchange', name }] }, this.sharing);
     await this.#remove(vhost, { exclusive: [exchangeLock(vhost, name)] }, removal, async (gone) => {
       if (vhost.exchanges.get(name) !== exchange) return;
       check?.();
@@ -418,7 +418,7 @@ export class Topology {
   async unbind(vhost: Vhost, wanted: Binding): Promise<void> {
     const removal = (): Removal => {
       const known = vhost.findBinding(wanted);
-      return removalOf(vhost, known === undefined ? [] : [known], this.sharing);
+      return removalOf(vhost, { bindings: known === undefined ? [] : [known] }, this.sharing);
     };
     await this.#remove(vhost, bindingNames(vhost, wanted), removal, async (gone) => {
       if (gone.sources.size > 0 && gone.changes.length > 0) await this.#broker.change(gone.changes);
@@ -443,11 +443,38 @@ export class Topology {
       const gone = removal();
       if (covers(held, removalNames(vhost, own, gone))) {
         await remove({ ...gone, changes: [...gone.changes, ...prepared, ...fence] });
+        for (const end of gone.orphaning)
+          await this.#removeOrphans(vhost, end, fence)?.catch(this.#warnOfOrphans);
         if (gone.exchanges.some(isDelayed)) await this.#reportDelays(vhost);
       } else retry = this.#remove(vhost, own, removal, remove);
     });
     await retry;
   }
+
+  /** Finishes the deletions that were interrupted while their bindings were being removed. It does not reject. */
+  async finishDeletions(): Promise<void> {
+    for (const { value } of this.#broker.registry.list<OrphanedRecord>(ORPHANED_KIND)) {
+      const vhost = this.vhosts.recorded(value.vhost);
+      const lock = (value.kind === 'queue' ? queueLock : exchangeLock)(vhost, value.name);
+      await this.#locks
+        .run({ exclusive: [lock] }, async (fence) => this.#removeOrphans(vhost, value, fence))
+        .catch(this.#warnOfOrphans);
+    }
+  }
+
+  /** Undefined if no deletion of this name has left bindings. */
+  #removeOrphans(vhost: Vhost, end: Destination, fence: readonly Change[]): Promise<void> | undefined {
+    const parts = { broker: this.#broker, sharing: this.sharing };
+    return hasOrphanedBindings(this.#broker, vhost, end)
+      ? removeOrphanedBindings(parts, vhost, end, fence)
+      : undefined;
+  }
+
+  readonly #warnOfOrphans = (error: unknown): void =>
+    this.#log.warn(
+      'Failed to remove the bindings of a deleted AMQP queue or exchange. The next start removes them',
+      { error },
+    );
 
   /**
    * Applies a stored change to this node's memory, unless the registry's watchers do that for every definition. In a cluster, the answer to a
