@@ -55,6 +55,7 @@ import { statsRoutes } from './channels/stats.ts';
 import { watchRoute } from './channels/watch.ts';
 import type { Watches } from '../watch/watches.ts';
 import type { StrictMode } from '../../core/strict/strict-mode.ts';
+import { streamLongReplies } from './requests/long-replies.ts';
 import { type Routes, enforceDeclarations } from './security/declared-routes.ts';
 import { reportMemory } from '../memory-report.ts';
 
@@ -136,6 +137,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
 
   await nextTurn();
   const clients = new ApiClients(app, options);
+  streamLongReplies(app);
   enforceDeclarations(app, clients, options.gate.enabled);
   limitRequestBodies(app, options.memory?.requests);
   if (options.events !== undefined) reportRefusedSends(app, clients, { ...options, events: options.events });

@@ -3,6 +3,7 @@ import { isVisible, labelOf } from '../../connectors/kit/resources/resource-mana
 import { PARKED } from '../../core/commit-types.ts';
 import type { Json } from '../api/responses/json.ts';
 import { bodyJson, LISTED_BODY_BYTES_MAX } from './decode/decoded-json.ts';
+import { wholeBodyJson } from './long-body.ts';
 import type { QueueReader, ReadMessage } from './queue-reader.ts';
 import { refText } from './refs.ts';
 
@@ -17,7 +18,7 @@ export function shownJson(
     ref: refText(browsed),
     messageId: shown.messageId,
     state: browsed.state,
-    ...bodyJson(shown.body, isWhole ? Infinity : LISTED_BODY_BYTES_MAX),
+    ...(isWhole ? wholeBodyJson(shown.body) : bodyJson(shown.body, LISTED_BODY_BYTES_MAX)),
     attributes: Object.fromEntries(shown.attributes),
     properties: shown.properties,
     ...(isWhole && {

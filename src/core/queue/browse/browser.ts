@@ -1,3 +1,4 @@
+import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import type {
   BrowsedMessage,
   BrowsePage,
@@ -71,8 +72,7 @@ export class Browser {
       this.#parts.bodies.peek(slot) ??
       (await readOrDamage(this.#core, table.position(slot), table.length(slot)));
     if (bytes instanceof DamagedBytes) return undefined;
-    // Copied, because the journal may reuse its memory while the next message is read.
-    message.fill(Buffer.from(bytes));
+    message.fill(unpinned(bytes));
     return message;
   }
 

@@ -1,10 +1,10 @@
-import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
 import { readShape } from '../../../input/schemas/read.ts';
 import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage, StoredMessage } from '../../../core/message.ts';
+import { wholeBodyJson } from '../../messages/long-body.ts';
 import type { Json } from '../responses/json.ts';
 
 /** The fields that queued messages, log events and live events share. */
@@ -12,16 +12,7 @@ export function messageJson(
   message: Pick<StoredMessage, 'id' | 'clientId' | 'metadata' | 'tags' | 'body'>,
 ): Omit<Json<'LiveEvent'>, 'channel' | 'sentAt'> {
   const { id, clientId, metadata, tags, body } = message;
-  const isText = isUtf8(body);
-  return {
-    id,
-    clientId,
-    metadata,
-    tags: Object.fromEntries(tags),
-    body: Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString(isText ? 'utf8' : 'base64'),
-    bodyEncoding: isText ? 'text' : 'base64',
-    bytes: body.byteLength,
-  };
+  return { id, clientId, metadata, tags: Object.fromEntries(tags), ...wholeBodyJson(body) };
 }
 
 /** Most messages in one request. */

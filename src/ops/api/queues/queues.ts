@@ -129,7 +129,6 @@ function inspectionRoutes(app: Routes, context: Context): void {
     const { max, decode } = readBody(peekQuery, request.query);
     const decoders = await requestedDecoders(context.source, context.clients.clientOf(request), decode);
     const messages = await clients.brokerOf(request).peek(channel, max);
-    // The bodies are read before the next await, after which the journal may reuse their memory.
     const shown = messages.map(({ message, sequence, enqueuedAt, receiveCount }) => ({
       ...messageJson(message),
       sequence,
