@@ -1,4 +1,5 @@
 import { ByteWriter, type ByteReader } from '../../base/bytes.ts';
+import { CacheCopier, ownedCopy } from '../../base/memory/owned-bytes.ts';
 import { NumberMap } from '../../base/number-map.ts';
 import type { CallNumber } from '../call-types.ts';
 import type { Position } from '../ports/journal.ts';
@@ -43,6 +44,7 @@ export class CallOutcomes {
   readonly #pipeline: Pipeline;
   readonly #sessions = new Map<string, CallNumbering>();
   readonly #encoded = new ByteWriter(0);
+  readonly #copier = new CacheCopier();
   #uses = 0;
 
   constructor(pipeline: Pipeline) {
@@ -96,7 +98,7 @@ export class CallOutcomes {
     const encoded = this.#encoded;
     encoded.length = 0;
     outcome.encode(encoded, result as never);
-    outcome.stored = Buffer.from(encoded.buffer.subarray(0, encoded.length));
+    outcome.stored = this.#copier.copy(encoded.buffer.subarray(0, encoded.length));
     this.write(w, call, outcome.stored);
     return outcome;
   }
@@ -187,7 +189,7 @@ function raiseFloor(session: CallNumbering, floor: number): void {
 
 export function readOutcome(r: ByteReader): { call: CallNumber; stored: Uint8Array } {
   const call = { session: r.text(), number: r.varint(), floor: r.varint() };
-  return { call, stored: Buffer.from(r.block()) };
+  return { call, stored: ownedCopy(r.block()) };
 }
 
 function writeOutcome(w: ByteWriter, { session, number, floor }: CallNumber, stored: Uint8Array): void {
