@@ -15,7 +15,7 @@ const WAIT_MS = 20;
 
 interface Seat {
   readonly consumer: Consumer;
-  /** Gives back what the consumer holds, where the end of its connection does not. */
+  /** Releases what the consumer holds, where the end of its connection does not. */
   leave(held: readonly Delivery[]): Promise<void>;
 }
 
