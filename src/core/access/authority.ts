@@ -25,7 +25,7 @@ export function isIdentified(authority: Authority): authority is Client {
 const allowed = (): boolean => true;
 const nothing = (): void => undefined;
 
-/** Any client of a broker that has no access rules, in a connector that then does not tell its clients apart. */
+/** The caller when no access rule applies: the broker has none, or an earlier step of the same call has checked them. */
 export const WITHOUT_RULES: Unchecked = {
   isChecked: false,
   isIsolated: false,

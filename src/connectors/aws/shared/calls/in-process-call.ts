@@ -1,5 +1,4 @@
-import { isIdentified } from '../../../../core/access/authority.ts';
-import { BROKER_ITSELF } from '../../../../core/access/own-authority.ts';
+import { isIdentified, WITHOUT_RULES } from '../../../../core/access/authority.ts';
 import { BrokerError } from '../../../../core/errors.ts';
 import { authorize } from '../../../kit/access/declarations.ts';
 import type { Actor } from '../../../kit/resources/resources.ts';
@@ -12,11 +11,11 @@ import { configOfKey } from '../namespaces.ts';
 import { brokerForCall } from '../access/call-broker.ts';
 import type { AwsContext } from '../context.ts';
 
-/** A call that comes from this process instead of an HTTP request. The caller has checked the permissions. */
+/** A call that comes from this process instead of an HTTP request. The caller has checked the permissions, so no rule applies to it. */
 export function inProcessCall<C extends AwsContext>(services: C, senderId: string, input: Input): Call<C> {
   return {
     services,
-    client: BROKER_ITSELF,
+    client: WITHOUT_RULES,
     input,
     senderId,
     signed: true,
