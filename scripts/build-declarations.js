@@ -19,7 +19,10 @@ const ENTRIES = [
   { sources: ['testing/types', 'testing/index'], files: ['testing/index.d.ts', 'testing/index.d.cts'] },
 ];
 
+/** Lets a project write `await using` for a test broker, whatever its own `lib` has. */
+const LIBRARY = '/// <reference lib="esnext.disposable" />\n';
+
 for (const { sources, files } of ENTRIES) {
   const types = ['testing/gen/config-types', ...sources].map(declarationsOf).join('');
-  for (const file of files) writeFileSync(join(dist, 'app', file), `${types}export {};\n`);
+  for (const file of files) writeFileSync(join(dist, 'app', file), `${LIBRARY}${types}export {};\n`);
 }

@@ -3,13 +3,6 @@ import type { TestBrokerConfig } from './gen/config-types.ts';
 
 export type { TestBrokerConfig };
 
-declare global {
-  // For projects whose `lib` does not have it yet. The declaration merges with TypeScript's own.
-  interface SymbolConstructor {
-    readonly asyncDispose: unique symbol;
-  }
-}
-
 export interface TestBrokerOptions {
   /** Settings in the shape of polymq.yaml, or the path of such a file. An unknown key is an error. */
   readonly config?: TestBrokerConfig | string | undefined;

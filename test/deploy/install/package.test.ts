@@ -113,7 +113,11 @@ describe('the package installed from a tarball', () => {
     const broken = modules.filter(({ code }) => loadsAbsent.test(code.replace(/`[^`]*`/g, '')));
     expect(broken.map(({ path }) => path)).toEqual([]);
     const users = modules.filter(({ code }) => code.includes('"#vendor/'));
-    expect(users.length).toBeGreaterThan(5);
+    for (const library of ['fastify', 'modelcontextprotocol-server', 'opentelemetry-sdk-trace'])
+      expect(
+        users.some(({ code }) => code.includes(`"#vendor/${library}`)),
+        library,
+      ).toBe(true);
     writeFileSync(
       join(project, 'deep.js'),
       users.map(({ path }) => `import './node_modules/polymq/dist/${path}';`).join(''),

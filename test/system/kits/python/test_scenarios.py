@@ -75,6 +75,7 @@ def test_clock(polymq, orders):
     assert polymq.clock.now() - before < timedelta(minutes=15)
 
 
+@pytest.mark.polymq(strict_points=["-idle-with-delay-fault"])
 def test_faults(polymq, orders):
     fault = polymq.faults.add("sqs.orders", "delay", delay=900, count=2)
     polymq.faults.add("sqs.orders", "error", operation="ack", probability=0.5, seed=7)
