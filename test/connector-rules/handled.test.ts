@@ -31,11 +31,11 @@ class StoppableClock extends SystemClock {
   /** Lets every quota recover first. Returns the function that starts the clock again. */
   stop(): () => void {
     this.#aheadMs += 2_000;
-    const { promise: ended, resolve } = Promise.withResolvers<void>();
+    const { promise: ended, resolve } = Promise.withResolvers<undefined>();
     this.#stop = { at: this.now(), ended };
     const restart = () => {
       this.#stop = undefined;
-      resolve();
+      resolve(undefined);
     };
     onTestFinished(restart);
     return restart;
@@ -55,7 +55,7 @@ async function openSender(broker: RunningBroker, sender: HastySender, authority:
     relay,
     handled,
     /** Each message becomes a chunk of its own in the broker's buffers. */
-    async sendAndEnd(ending: Ending) {
+    sendAndEnd: async (ending: Ending) => {
       for (let sent = 0; sent < MESSAGES; sent++) {
         send();
         await relay.read();

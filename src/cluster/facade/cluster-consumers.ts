@@ -96,7 +96,9 @@ export class ClusterConsumers {
   whenReturned(queue: ChannelName): Promise<void> {
     const { at, clock } = this.#parts;
     const answered = nextTurn().then(() =>
-      at(queue, async (partition) => void (await partition.settle(EMPTY_SETTLEMENT))),
+      at(queue, async (partition) => {
+        await partition.settle(EMPTY_SETTLEMENT);
+      }),
     );
     return within(clock, HAND_OVER_MS_MAX, answered);
   }

@@ -93,7 +93,7 @@ const streamingPull: HastySender['open'] = async (port, name, count) => {
     stream.write(framed(toBinary(schema, create(schema, request))));
   };
   const ackIds: string[] = [];
-  const received = Promise.withResolvers<void>();
+  const received = Promise.withResolvers<undefined>();
   let rest = Buffer.alloc(0);
   stream.on('data', (chunk: Buffer) => {
     rest = Buffer.concat([rest, chunk]);
@@ -105,7 +105,7 @@ const streamingPull: HastySender['open'] = async (port, name, count) => {
       const { receivedMessages } = fromBinary(pubSub.StreamingPullResponseSchema, rest.subarray(5, end));
       ackIds.push(...receivedMessages.map(({ ackId }) => ackId));
     }
-    if (ackIds.length === count) received.resolve();
+    if (ackIds.length === count) received.resolve(undefined);
   });
   write({ subscription: subscriptionOf(name), streamAckDeadlineSeconds: 600 });
   await received.promise;

@@ -1,9 +1,16 @@
-import type { SessionServices } from '../channel/host.ts';
+import type { Clock } from '../../../base/clock.ts';
+import type { MessageEvents } from '../../../core/ports/observer.ts';
 import { decodeProperties } from '../wire/properties.ts';
 import type { ToRequesters } from './dead-letter-router.ts';
-import { REPLY_QUEUE } from './direct-replies.ts';
+import { REPLY_QUEUE, type DirectReplies } from './direct-replies.ts';
+import type { Topology } from './topology.ts';
 
-type Parts = Pick<SessionServices, 'clock' | 'events' | 'replies' | 'topology'>;
+interface Parts {
+  readonly clock: Clock;
+  readonly events: Pick<MessageEvents, 'drop'>;
+  readonly replies: DirectReplies;
+  readonly topology: Topology;
+}
 
 /** Delivers dead letters to direct reply-to consumers. Like any direct reply, one is dropped if its requester does not read. */
 export function deadLetterReplies({ clock, events, replies, topology }: Parts): ToRequesters {

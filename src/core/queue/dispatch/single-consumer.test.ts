@@ -57,14 +57,14 @@ describe('a successor', () => {
       const one = await rig(journal);
       await send(one.broker, '1', '2', '3');
       const read = journal.read.bind(journal);
-      const disk = Promise.withResolvers<void>();
+      const disk = Promise.withResolvers<undefined>();
       vi.spyOn(journal, 'read').mockImplementationOnce((...range) => disk.promise.then(() => read(...range)));
       const a = consume(one, 'a', { ...options, credit: 1 });
       await nextTurn();
       a.cancel();
       consume(one, 'b', { single: options.single });
       await nextTurn();
-      disk.resolve();
+      disk.resolve(undefined);
       await vi.waitUntil(() => one.seen.length === 3);
       expect(one.seen).toEqual(['b:1', 'b:2', 'b:3']);
     },

@@ -21,7 +21,7 @@ import type { LimitState } from './limit-state.ts';
 import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.ts';
 import { Orphans } from './orphans.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
-import { allSlotsOf } from './sequence-index.ts';
+import { armLives, restartDeliveryCounts } from './settings-changes.ts';
 import { TrackedMessages } from './tracked-messages.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import type { OnViolation } from '../../ports/invariants.ts';
@@ -103,10 +103,7 @@ export class QueueStore {
     const isDelayRaised =
       settings.orderedDelayRaisedAt !== undefined &&
       (settings.orderedDelayMsMax ?? 0) > (groupedQueue.settings.orderedDelayMsMax ?? 0);
-    const countsAgain =
-      settings.deadLetter?.ignoresEarlierDeliveries === true &&
-      groupedQueue.settings.deadLetter?.maxReceiveCount === undefined;
-    if (countsAgain) for (const slot of allSlotsOf(this, groupedQueue)) this.table.uncountAll(slot);
+    restartDeliveryCounts(this, groupedQueue, settings);
     const { expiry } = groupedQueue;
     const normal = groupedQueue.settings.ordering?.normal;
     this.directory.setSettings(groupedQueue, settings);
@@ -118,19 +115,11 @@ export class QueueStore {
     // Check retention soon, whatever the previous period was.
     if (settings.retentionMs > 0 && groupedQueue.ready > 0) this.retention.set(groupedQueue.base.id, 0);
     else this.retention.remove(groupedQueue.base.id);
-    if (settings.retentionMs > 0 || hasOtherFronts) this.#armLives(groupedQueue);
+    if (settings.retentionMs > 0 || hasOtherFronts) armLives(this, groupedQueue);
     if (settings.orderedDelayMsMax === undefined) return;
     for (let slot = groupedQueue.delayed.head, next = -1; slot >= 0; slot = next) {
       next = this.table.next(slot);
       boundDelay(this, this.queueOf(slot), slot);
-    }
-  }
-
-  #armLives(groupedQueue: GroupedQueue): void {
-    for (const member of groupedQueue.members) {
-      for (const list of member.lists) {
-        for (let slot = list.head; slot >= 0; slot = this.table.next(slot)) this.armLife(groupedQueue, slot);
-      }
     }
   }
 

@@ -266,8 +266,7 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
   /** The requests in `window`, if the stream can continue at another leader. */
   const untaken: Uint8Array[] = [];
   const giveBack = (): void => {
-    if (call instanceof HeldCall)
-      call.giveBack(untaken.map((bytes) => method.request.decode(bytes as Buffer)));
+    if (call instanceof HeldCall) call.giveBack(untaken.map((bytes) => method.request.decode(bytes)));
   };
   const take = ({ kind, bytes }: CallRecord): void => {
     if (kind === Kind.message) call.write(method.response.decode(bytes), took);

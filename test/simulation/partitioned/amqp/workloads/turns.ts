@@ -40,11 +40,11 @@ export class Turns implements Workload {
     const world = this.#world;
     const { clients } = world;
     const channel = await connection.channel();
-    const turn = Promise.withResolvers<void>();
+    const turn = Promise.withResolvers<undefined>();
     let left = 1 + world.random.below(TURN_MAX);
     const handle = (holding: Holding): void => {
       clients.settle(holding, 'acknowledged');
-      if (--left === 0 && !world.isEnding) turn.resolve();
+      if (--left === 0 && !world.isEnding) turn.resolve(undefined);
     };
     try {
       const args = { exclusive: model === this.#exclusive };
