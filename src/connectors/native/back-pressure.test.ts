@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { WITHOUT_RULES } from '../../core/access/authority.ts';
 import type { BidiCall } from '../../transport/grpc/service-calls.ts';
 import { NATIVE_LIMITS } from './limits.ts';
 import type { NativeService } from './service.ts';
@@ -71,6 +72,7 @@ function serviceWith(disk: Disk): NativeService {
   };
   return {
     broker,
+    client: WITHOUT_RULES,
     placement: LOCAL_PLACEMENT,
     sessions,
     counters: newCounters(),

@@ -93,8 +93,8 @@ const publishToScroll: ResourceCollection['publish'] = ({ client, senderId, reso
     return result.id;
   });
 
-/** The configuration acts without a client, and may do everything. */
-const brokerOf = ({ client }: Actor, own: Broker): Broker => client?.broker ?? own;
+/** The configuration acts as `BROKER_ITSELF`, which has no checked broker. */
+const brokerOf = ({ client }: Actor, own: Broker): Broker => client.broker ?? own;
 
 function boxOperations(own: Broker): ResourceOperations<Box> {
   return {

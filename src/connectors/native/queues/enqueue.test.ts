@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { WITHOUT_RULES } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { sendQueueMessage } from '../operations/send-queue-message.ts';
 import type { NativeService } from '../service.ts';
@@ -10,6 +11,7 @@ function refusing(error: BrokerError): NativeService {
   const send = (messages: readonly unknown[]) => Promise.resolve(messages.map(() => ({ ok: false, error })));
   return {
     broker: { send },
+    client: WITHOUT_RULES,
     requireQueueName: () => undefined,
     events: { isObserved: false },
     counters: { requests_refused: 0, messages_sent: 0 },
