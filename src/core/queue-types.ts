@@ -310,7 +310,7 @@ export interface ConsumeRequest extends Receiver {
   readonly onReattach?: (sent: Promise<void>) => void;
   /**
    * Set by the cluster, where a requeue takes time. Called at `cancel` if the consumer is served before all others and holds messages. The
-   * queue dispatches nothing until the promise settles, which it must do when the messages that the consumer gives back have arrived.
+   * queue dispatches nothing until the promise settles, which it must do when the messages that the consumer requeues have arrived.
    */
   readonly whenReturned?: (() => Promise<unknown> | undefined) | undefined;
   /** Called when the queue is deleted. No deliveries follow. */

@@ -1075,6 +1075,7 @@ export interface TestBrokerConfig {
                                 | undefined;
                               readonly 'x-queue-version'?: string | number | boolean | undefined;
                               readonly 'x-single-active-consumer'?: string | number | boolean | undefined;
+                              readonly 'x-stream-initial-offset'?: string | number | boolean | undefined;
                               readonly 'x-stream-max-segment-size-bytes'?:
                                 | string
                                 | number

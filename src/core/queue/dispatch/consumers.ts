@@ -116,7 +116,7 @@ export class Consumers {
     };
   }
 
-  /** Makes the successors of a consumer that is leaving wait for the messages that it will give back. */
+  /** Makes the successors of a consumer that is leaving wait for the messages that it will requeue. */
   #handOver(groupedQueue: GroupedQueue, consumer: ConsumerState): void {
     const { request, recipient } = consumer;
     if (consumer.cancelled || (request.whenReturned === undefined && !recipient.loading)) return;

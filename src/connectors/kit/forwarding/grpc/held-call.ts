@@ -79,7 +79,7 @@ export class HeldCall implements Bidi {
   }
 
   /** Names the last delivered requests, which the leader may not have read. Call it just before the call is ended. */
-  giveBack(untaken: readonly unknown[]): void {
+  noteUntaken(untaken: readonly unknown[]): void {
     this.#untaken = untaken;
   }
 

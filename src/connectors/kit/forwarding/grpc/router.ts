@@ -265,8 +265,8 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
   let isAnswered = false as boolean;
   /** The requests in `window`, if the stream can continue at another leader. */
   const untaken: Uint8Array[] = [];
-  const giveBack = (): void => {
-    if (call instanceof HeldCall) call.giveBack(untaken.map((bytes) => method.request.decode(bytes)));
+  const noteUntaken = (): void => {
+    if (call instanceof HeldCall) call.noteUntaken(untaken.map((bytes) => method.request.decode(bytes)));
   };
   const take = ({ kind, bytes }: CallRecord): void => {
     if (kind === Kind.message) call.write(method.response.decode(bytes), took);
@@ -276,7 +276,7 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
       if (call instanceof HeldCall && !window.isFull) call.resume();
     } else {
       isAnswered = true;
-      giveBack();
+      noteUntaken();
       if (kind === Kind.end) call.end();
       else call.fail(decodeStatus(bytes));
     }
@@ -301,6 +301,6 @@ async function forwardStream({ method, call, records, broken }: ForwardedParts):
     records.abort();
   }
   if (isAnswered) return;
-  giveBack();
+  noteUntaken();
   call.cut(broken);
 }
