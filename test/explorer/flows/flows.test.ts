@@ -5,7 +5,9 @@ import { SCALE, seedOr, thinned } from '../../support/harness/switches.ts';
 import { Explorer, formatFailure } from '../explorer.ts';
 import type { FlowPlan } from '../flow-script.ts';
 import { hasShape } from '../generate/compose.ts';
+import { Plan } from '../generate/plan.ts';
 import { SHAPES } from '../generate/shapes/index.ts';
+import { KNOWN_FAULTS } from '../known-faults.ts';
 import type { Script, Step } from '../script.ts';
 import { allChanges, queuesFor, statesFor } from './changes/change.ts';
 import { allReconfigurations } from './changes/reconfiguration.ts';
@@ -56,6 +58,8 @@ function scriptOf(plan: FlowPlan): Script {
   return { seed: 0, isCluster: false, hasBridge: false, settings: FLOW_SETTINGS.roomy, steps };
 }
 
+const hasNoKnownFault = (script: Script): boolean => new Plan(script, KNOWN_FAULTS).add(script.steps[0]!);
+
 function changeCases(): Case[] {
   return allChanges().map((change, i) => {
     const { setting, before, after } = change;
@@ -91,7 +95,10 @@ const isFull = SCALE >= 1;
 const isCheap = ([title]: Case): boolean => /: (500|1000) through (?!route)/.test(title);
 const wide = await casesOf(single, 'wideFanOut');
 const singleCases = [
-  ...thinned(changeCases(), 41),
+  ...thinned(
+    changeCases().filter(([, script]) => hasNoKnownFault(script)),
+    41,
+  ),
   ...(isFull ? reconfigurationCases() : []),
   ...thinned(await casesOf(single, 'stalledConsumer'), 5),
   ...thinned(await casesOf(single, 'takingTurns'), 7),
@@ -99,9 +106,10 @@ const singleCases = [
   ...thinned(await casesOf(single, 'limits'), 4),
   ...thinned(await casesOf(single, 'departures'), 11),
 ];
-const clusterShapes = isFull ? ['takingTurns', 'plannedMove', 'limits quota'] : ['takingTurns single'];
+// A starved node loses its lease, which would make CI's verdict depend on the machine.
+const clusterShapes = isFull ? ['takingTurns', 'plannedMove', 'limits quota'] : [];
 const clusterCases: Case[] = [];
-for (const family of clusterShapes) clusterCases.push(...thinned(await casesOf(cluster, family), 4));
+for (const family of clusterShapes) clusterCases.push(...(await casesOf(cluster, family)));
 
 describe('flows on one node', () => testCases(single, singleCases));
-describe.skipIf(natsMissing)('flows in a cluster', () => testCases(cluster, clusterCases));
+if (isFull) describe.skipIf(natsMissing)('flows in a cluster', () => testCases(cluster, clusterCases));

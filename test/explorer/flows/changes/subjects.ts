@@ -169,6 +169,7 @@ export const SUBJECTS: Readonly<Record<string, Subject>> = {
         'dest-uri': 'amqp://',
         'src-queue': source.name,
         'dest-queue': name,
+        'src-prefetch-count': 1,
       };
       const path = await scene.create('amqp-shovel', { name, value: own });
       const apply: System['apply'] = ({ value }) =>

@@ -68,6 +68,33 @@ async function deadLetters(order: Order, isHeld: boolean): Promise<Path> {
   return { entry: source, targets, start };
 }
 
+function shovel(fields: object): Way {
+  return {
+    into: AMQP_QUEUES,
+    from: ['classic', 'quorum'],
+    limits: ['quota', 'full', 'alarm'],
+    staging: 'optional',
+    async build(order) {
+      const { scene } = order;
+      const targets = await createTargets(order);
+      const source = await createSource(order, order.from);
+      const ends = { 'src-queue': source.name, 'dest-queue': targets[0]!.name };
+      const value = {
+        'src-uri': 'amqp://',
+        'dest-uri': 'amqp://',
+        ...ends,
+        ...fields,
+        'reconnect-delay': 0.01,
+      };
+      return {
+        entry: source,
+        targets,
+        start: () => scene.create('amqp-shovel', { name: scene.name, value }),
+      };
+    },
+  };
+}
+
 export const AMQP_WAYS: Readonly<Record<string, Way>> = {
   exchange: {
     into: AMQP_QUEUES,
@@ -79,24 +106,8 @@ export const AMQP_WAYS: Readonly<Record<string, Way>> = {
       return { entry, targets };
     },
   },
-  shovel: {
-    into: AMQP_QUEUES,
-    from: ['classic', 'quorum'],
-    limits: ['quota', 'full', 'alarm'],
-    staging: 'optional',
-    async build(order) {
-      const { scene } = order;
-      const targets = await createTargets(order);
-      const source = await createSource(order, order.from);
-      const ends = { 'src-queue': source.name, 'dest-queue': targets[0]!.name };
-      const value = { 'src-uri': 'amqp://', 'dest-uri': 'amqp://', ...ends, 'reconnect-delay': 0.01 };
-      return {
-        entry: source,
-        targets,
-        start: () => scene.create('amqp-shovel', { name: scene.name, value }),
-      };
-    },
-  },
+  shovel: shovel({}),
+  'stepwise-shovel': shovel({ 'src-prefetch-count': 1 }),
   'delayed-message': { into: AMQP_QUEUES, fansOut: true, build: (order) => delayed(order, false) },
   'delayed-routing': {
     into: AMQP_QUEUES,

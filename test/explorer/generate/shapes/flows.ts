@@ -174,8 +174,8 @@ export function departures(b: Builder, variety: string): void {
     add(b, () => ({
       is: 'departure',
       via,
-      count: isThrottled ? 1.5 * MESSAGES_PER_SECOND : b.pick([1, 10, 60]),
-      gapMs: b.pick([0, 2, 2]),
+      count: isThrottled ? 2 * MESSAGES_PER_SECOND : b.pick([1, 10, 60]),
+      gapMs: b.pick(isThrottled ? [0, 5, 5] : [0, 2, 2]),
       ending: b.pick(['goodbye', 'end', 'reset', 'reset']),
     }));
 }
