@@ -16,7 +16,7 @@ const SEND_PAUSE_MS = 15;
 /** The sender stays this far ahead of the consumer at most. */
 const BACKLOG_MAX = 30;
 const STREAM_MS = 3_600_000;
-const QUEUES_TRIED_MAX = 50;
+const QUEUES_TRIED_MAX = 16;
 
 interface Reader {
   readonly queue: string;

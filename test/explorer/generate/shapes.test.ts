@@ -14,7 +14,7 @@ import { hasRestarts } from './compose.ts';
 import { Scripts } from './scripts.ts';
 import { SHAPES } from './shapes/index.ts';
 
-const CYCLES = 4;
+const CYCLES = 5;
 
 /** `got` has the messages that clients read in this step, also from logs. `received` has only those of the step's own client. */
 type Witness = (got: readonly Copy[], step: Step, model: Model, received: readonly Copy[]) => boolean;

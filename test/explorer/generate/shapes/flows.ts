@@ -159,7 +159,7 @@ export function plannedMove(b: Builder): void {
     return;
   }
   const readers = Object.keys(READERS);
-  for (const consumers of [readers.filter((one) => one !== 'pubsub-stream'), ['pubsub-stream']])
+  for (const consumers of [['pubsub-stream'], readers.filter((one) => one !== 'pubsub-stream')])
     add(b, () => ({
       is: 'plannedMove',
       consumers,
