@@ -6,6 +6,7 @@ import { sns } from '../../../support/uniform-clients/sns.ts';
 import { sqs } from '../../../support/uniform-clients/sqs.ts';
 import { MIB } from '../../model/copy.ts';
 import { MINUTE_MS } from '../../script.ts';
+import { bearerHeaders } from '../../variations/start.ts';
 import type { Queue } from '../queues.ts';
 import { createSource, createTargets, keepFailing, type Order, type Path, type Way } from './way.ts';
 
@@ -234,7 +235,8 @@ export const CLOUD_WAYS: Readonly<Record<string, Way>> = {
       const start = async (): Promise<void> => {
         targets.push(...(await createTargets(order, { topic })));
         const { subscriber } = await scene.connect(pubSub);
-        await subscriber.seek({ subscription: subscriptionOf(targets[0]!.name), time: { seconds: 1 } });
+        const request = { subscription: subscriptionOf(targets[0]!.name), time: { seconds: 1 } };
+        await subscriber.seek(request, { otherArgs: { headers: bearerHeaders(scene.world.broker.login) } });
       };
       return { entry: { protocol: pubSub, address: topic }, targets, start };
     },
