@@ -241,6 +241,26 @@ describe('a subscriber', () => {
     await expect.poll(() => depthOf('left')).toEqual([1, 0]);
   });
 
+  it.each(['classic', 'quorum'])(
+    'leaves its messages first in line for the next single active consumer of a %s queue',
+    async (type) => {
+      const queue = `in-turns-${type}`;
+      const bodies = ['a', 'b', 'c', 'd'];
+      const channel = await amqpChannel();
+      await channel.assertQueue(queue, {
+        arguments: { 'x-queue-type': type, 'x-single-active-consumer': true },
+      });
+      for (const body of bodies) channel.sendToQueue(queue, Buffer.from(body));
+      await channel.waitForConfirms();
+      const client = await login();
+      await take(client, [`destination:/amq/queue/${queue}`, 'id:a', 'ack:client', 'prefetch-count:2'], 2);
+      const got: string[] = [];
+      await channel.consume(queue, (message) => got.push(String(message?.content)));
+      await client.call('UNSUBSCRIBE', ['id:a']);
+      await expect.poll(() => got).toEqual(bodies);
+    },
+  );
+
   it('cannot settle a message with an id from an earlier connection', async () => {
     const earlier = await holding('stale');
     await earlier.client.call('ACK', [earlier.ids[0]!]);

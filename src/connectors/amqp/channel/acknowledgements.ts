@@ -153,7 +153,7 @@ export class Acknowledgements {
     if (how === 'ack') this.#countAck(unacked);
     this.#settled(unacked);
     if (how === 'reject') this.#creditAhead(unacked);
-    this.#pass(unacked, how, true);
+    this.#pass(unacked, how, how !== 'disconnected');
   }
 
   /**

@@ -105,6 +105,7 @@ export class Consumer {
    * because it counts all earlier deliveries as written.
    */
   run(wanted: number): void {
+    if (this.#hasEnded) return;
     const credit = this.trial === undefined ? wanted : 0;
     this.#due = false;
     const bytes = this.#bytesTaken;

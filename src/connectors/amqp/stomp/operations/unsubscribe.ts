@@ -12,8 +12,12 @@ export async function unsubscribe(session: StompSession, frame: Frame): Promise<
     const detail = `UNSUBSCRIBE must refer to an existing subscription.\nSubscription to "${description}" not found.\n`;
     throw new StompError('No subscription found', detail);
   }
-  await session.channel.call('basic.cancel', { consumerTag: tag, nowait: false });
+  // The requeue follows in the same tick, so that the queue's next consumer gets these messages first.
+  const { model } = session.channel;
+  model.consumers.get(tag)?.end();
   session.forget(subscription);
+  model.host.flushSettlements();
+  await session.channel.call('basic.cancel', { consumerTag: tag, nowait: false });
   const { kind, queue } = subscription.options;
   if (kind === 'topic' && isDurable(frame.headers)) await session.deleteQueue(queue);
 }
