@@ -87,7 +87,7 @@ export class RecordedPublish {
   }
 
   content(): PublishContent {
-    return this.#contentOf?.(this.#message as never) ?? [];
+    return this.#contentOf?.(this.#message as never) ?? { destination: '', properties: '', body: '' };
   }
 
   accept(how: Acceptance): void {

@@ -109,7 +109,7 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
 }
 
 function contentOf({ topic, forwarded, payload }: Message): PublishContent {
-  return [topic, forwarded, payload];
+  return { destination: topic, properties: forwarded, body: payload };
 }
 
 function messageOf(peer: Peer, packet: Publish): Message {
