@@ -85,6 +85,7 @@ class ConsumerLink {
     const { model } = this.#channel;
     model.prefetch = connection.context.config.maxUnacked;
     model.credit.linkCredit = () => (this.#sender?.isBlocked === false ? this.#sender.credit : 0);
+    model.credit.isLinkBlocked = () => this.#sender?.isBlocked === true;
     link.onEnd(() => {
       this.#poll?.cancel();
       this.#channel.close();

@@ -29,6 +29,8 @@ export class ChannelCredit implements ConsumerChannel {
   flowing = true;
   /** For a link of AMQP 1.0: how many more messages its client has asked for. */
   linkCredit: (() => number) | undefined;
+  /** For a link of AMQP 1.0: whether its socket or its session's window is full. The link refills the credit when that ends. */
+  isLinkBlocked: (() => boolean) | undefined;
   /** The prefetch that all consumers share (basic.qos with global); 0 = unlimited. */
   sharedPrefetch = 0;
   readonly #channel: CreditedChannel;
@@ -106,6 +108,8 @@ export class ChannelCredit implements ConsumerChannel {
   run(consumer: Consumer): void {
     // Credit may still be due for a consumer that was cancelled in the same tick.
     if (this.#channel.closed || this.#channel.consumers.get(consumer.options.tag) !== consumer) return;
+    // A refill would also renew the consumer's window of bytes, which must stay shut while nothing is written.
+    if (consumer.isRegistered && this.isLinkBlocked?.() === true) return;
     consumer.run(this.creditFor(consumer));
   }
 

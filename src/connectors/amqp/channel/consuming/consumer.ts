@@ -140,6 +140,10 @@ export class Consumer {
     return this.#brokerConsumer?.isLoading === true;
   }
 
+  get isRegistered(): boolean {
+    return this.#brokerConsumer !== undefined;
+  }
+
   /** False while another consumer is the queue's single active consumer. */
   get active(): boolean {
     return this.#brokerConsumer?.active ?? !this.options.single;
