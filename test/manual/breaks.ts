@@ -17,6 +17,12 @@ export const BREAKS: readonly Break[] = [
     to: "strict: true, strictPoints: ['-sqs-sender-policy'],",
     step: 'add `-NAME` to `STRICT_POINTS`',
   },
+  {
+    page: 'docs/backup-and-upgrade.md',
+    from: 'polymq cluster finalize',
+    to: '# polymq cluster finalize',
+    step: 'Remove them from scripts',
+  },
 ];
 
 /** The beginnings of the warnings that the previous release gave for its examples, and this one has no reason for. */
