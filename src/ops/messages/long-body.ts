@@ -1,7 +1,7 @@
 /* A body of 100 MiB would take a second and several copies to become JSON. So a long body is encoded piece by piece, as its client reads it. */
 import { isUtf8 } from 'node:buffer';
-import { randomUUID } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
+import { SystemIds } from '../../base/ids.ts';
 import { nextTurn } from '../../base/turn.ts';
 import type { Json } from '../api/responses/json.ts';
 
@@ -53,7 +53,7 @@ export function serializeInPieces(value: unknown): string | AsyncIterable<string
   let placeholder: string | undefined;
   LongBody.onFound = (body) => {
     bodies.push(body);
-    return (placeholder ??= randomUUID());
+    return (placeholder ??= new SystemIds().uuid());
   };
   try {
     const text = JSON.stringify(value);

@@ -165,7 +165,7 @@ describe('a delayed exchange', () => {
     const send = broker.send.bind(broker);
     const sends = vi.spyOn(broker, 'send').mockImplementationOnce(async (messages, given) => {
       await broker.settle({
-        tokens: given?.acks ?? [],
+        tokens: given.acks ?? [],
         settlement: { kind: 'nack', to: 'origin', cause: 'failed' },
       });
       return send(messages, given);
