@@ -52,7 +52,7 @@ export const START: Recipes = {
     setUp: 'cd "$CLONE"',
     blocks: {
       'readonly delayMsMax': { file: 'src/core/queue-types.ts' },
-      sentSince: { count: 2, file: 'src/cluster/remote/fields/settings.ts' },
+      sentSince: { file: 'src/cluster/remote/fields/settings.ts' },
       'delayMsMax: 11': {
         file: 'test/support/cluster/crossing/samples/settings.ts',
         after: 'npx --no vitest run src/cluster/remote/fields',
