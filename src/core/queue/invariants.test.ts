@@ -30,7 +30,10 @@ it.each(DAMAGES)('finds a broken rule: %s', async (problem, damage) => {
   onTestFinished(() => broker.close());
   await broker.change([{ do: 'create-queue', channel, settings: { messageTtlMs: 60_000 } }]);
   const body = Buffer.from('x');
-  await broker.send([0, 0, 0, 1000].map((delayMs) => ({ channel, body, policy: { delayMs } })));
+  await broker.send(
+    [0, 0, 0, 1000].map((delayMs) => ({ channel, body, policy: { delayMs } })),
+    { form: 'send' },
+  );
   await new Promise((onDeliveries) =>
     broker.consume({ channel, dispatchMode, credit: 1, onDeliveries, onCancel: () => undefined }),
   );

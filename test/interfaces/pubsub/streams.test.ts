@@ -247,13 +247,13 @@ describe('thousands of streams', () => {
 it('stores a batch for very many subscriptions in parts, whole and in order', async () => {
   const world = await worldWith({});
   for (let index = 0; index < 24; index++) await world.subscription(`other-${index}`, 'top');
-  const [stream, append] = [new Stream(world, 'sub'), vi.spyOn(world.broker, 'append')];
+  const [stream, send] = [new Stream(world, 'sub'), vi.spyOn(world.broker, 'send')];
   const texts = Array.from({ length: 900 }, (_, index) => String(index));
   await world.publishTogether(
     'top',
     texts.map((text) => ({ data: Buffer.from(text) })),
   );
   await ticks();
-  expect(append.mock.calls.map(([events]) => events.length)).toEqual([800, 100]);
+  expect(send.mock.calls.map(([, { append }]) => append?.length)).toEqual([800, 100]);
   expect(stream.texts).toEqual(texts);
 });
