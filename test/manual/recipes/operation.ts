@@ -155,7 +155,11 @@ export const OPERATION: Recipes = {
   },
   'docs/security.md': {
     setUp: '',
-    blocks: { CONNECTORS_AWS_WEBHOOK_ALLOW: { after: 'polymq serve --config etc/polymq.yaml' } },
+    blocks: {
+      CONNECTORS_AWS_WEBHOOK_ALLOW: { after: 'polymq serve --config etc/polymq.yaml' },
+      // The page's later commands run in another shell than the broker's, and this proxy does not exist.
+      NODE_USE_ENV_PROXY: { after: 'unset NODE_USE_ENV_PROXY HTTPS_PROXY HTTP_PROXY' },
+    },
   },
   'docs/logins.md': {
     setUp: 'export ADMIN_PASSWORD=admin-password BILLING_PASSWORD=billing-password',
