@@ -29,7 +29,11 @@ export function addTestApi(
       scope.addContentTypeParser('*', { parseAs: 'string' }, async (_request: unknown, text: string) =>
         parseBody(text),
       );
-      scope.setReplySerializer(stringifyExactJson);
+      // A hook, because the admin API's own hook would replace a serializer of the scope.
+      scope.addHook('preSerialization', (_request, reply, payload, next) => {
+        reply.serializer(stringifyExactJson);
+        next(null, payload);
+      });
       testRoutes(scope, testApi);
       faultRoutes(scope, testApi.faults);
       if (tracing !== undefined) traceRoutes(scope, clients, testApi, tracing);
