@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
+import { DEFAULT_CORE_LIMITS } from '../../../src/core/core-context.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import { table } from '../../support/protocol-helpers/amqp-frames.ts';
 import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
@@ -54,16 +55,18 @@ describe('a publish to more queues than one batch of the store holds', () => {
   });
 
   it('may have a large body', async () => {
-    const server = await startAmqpServer({ limits: { batchBytesMax: 32 * 1024 * 1024 } });
+    const server = await startAmqpServer();
     const raw = await RawAmqp.open(server.port);
-    for (let i = 0; i < 9; i++) {
-      await raw.declare(`l.${String(i)}`);
+    const bytes = 5_000_000;
+    const count = Math.ceil(DEFAULT_CORE_LIMITS.batchBytesMax / bytes);
+    for (let i = 0; i < count; i++) {
+      await raw.declare(`l.${String(i)}`, { durable: i % 10 !== 0 });
       await raw.bind(`l.${String(i)}`, 'amq.fanout', '');
     }
     await raw.call(1, 'confirm.select', { nowait: false });
-    raw.publish('', 'x'.repeat(5_000_000), { exchange: 'amq.fanout' });
-    expect(await raw.answer()).toBe('basic.ack 1 false');
-    expect(await raw.get('l.8')).toContain('(5000000 bytes)');
+    raw.publish('', 'x'.repeat(bytes), { exchange: 'amq.fanout' });
+    expect(await raw.answer(60_000)).toBe('basic.ack 1 false');
+    for (const i of [0, count - 1]) expect(await raw.get(`l.${String(i)}`)).toContain('(5000000 bytes)');
     expect(server.logged).toEqual([]);
     await raw.close();
     await server.stop();
