@@ -1,6 +1,6 @@
 import type { Options } from 'amqplib';
 import { amqp, type AmqpClient, type AmqpDelivery } from '../../support/uniform-clients/amqp.ts';
-import { check, messages, words, refuses, type Conversation, type Talk } from './talk.ts';
+import { check, messages, words, refuses, setting, type Conversation, type Talk } from './talk.ts';
 
 export async function declare(
   t: Talk,
@@ -133,7 +133,8 @@ async function consumers(t: Talk): Promise<void> {
 
 async function streamOffsets(t: Talk): Promise<void> {
   const client = await t.world.connect(amqp);
-  const stream = await declare(t, client, '', { arguments: { 'x-queue-type': 'stream' } });
+  const definition = { arguments: { 'x-queue-type': 'stream', 'x-stream-initial-offset': 100 } };
+  const stream = await declare(t, client, '', t.note('amqp-queue', definition));
   await client.send(stream, messages('a b'));
   await t.advance(10);
   await client.send(stream, messages('c'));
@@ -141,7 +142,7 @@ async function streamOffsets(t: Talk): Promise<void> {
   const time = { '!': 'timestamp', value: Math.floor(t.world.broker.now() / 1000) - 300 };
   const starts = [
     [0, 'a b c d'],
-    [1, 'b c d'],
+    [101, 'b c d'],
     ['last', 'c d'],
     ['next', 'd'],
     [undefined, 'd'],
@@ -232,7 +233,7 @@ export const AMQP: readonly Conversation[] = [
   headerBindings,
   zeroLimits,
   consumers,
-  streamOffsets,
+  setting(streamOffsets, ['amqp-queue arguments.x-stream-initial-offset']),
   transactions,
   exclusiveUse,
   policies,
