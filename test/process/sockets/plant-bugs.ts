@@ -41,7 +41,7 @@ const PLANTS: readonly (readonly [after: RegExp, code: string])[] = [
   ],
   // The core, called for a connection.
   [
-    /send\(messages[^)]*= ?\{\}\)[^{]*\{(?=\s*if ?\(!this\.#core\.leadership\.held\))/,
+    /send\(messages[^)]*\)[^{]*\{(?=\s*if ?\(!this\.#core\.leadership\.held\))/,
     `if (messages[0]?.channel.startsWith('planted-')) (${FAIL})(messages[0].channel.slice(8));`,
   ],
 ];
