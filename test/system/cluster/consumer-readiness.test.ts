@@ -32,6 +32,8 @@ describe.skipIf(natsMissing !== undefined).each([1, 3])(
           NATS_URL: nats.url,
           NATS_REPLICAS: '1',
           NATS_PARTITIONS: String(partitions),
+          // A node that starts on a busy machine can miss the renewal of a short lease.
+          NATS_LEASE_MS: '10000',
           ...settings,
         },
       });
