@@ -131,6 +131,8 @@ describe.each([HOURS, -HOURS])('a clock that is wrong by %i ms', (offsetMs) => {
     await hosts.pass(1_000);
     expect([wrong, ...right].map(({ state }) => state())).toEqual([WRONG, HEALTHY, HEALTHY]);
     expect(wrong.restart.mock.calls).toHaveLength(offsetMs > 0 ? 1 : 0);
+    // Its last checkpoint must not store the leases that it has timed by the guess.
+    expect(wrong.guard.clock.doubtMs / HOURS).toBeCloseTo(Math.max(offsetMs, 0) / HOURS);
   });
 
   it('is not trusted when the majority has gone', async () => {

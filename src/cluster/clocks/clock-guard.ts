@@ -41,6 +41,8 @@ export class ClockGuard {
   #awaitsPeers = false;
   #aloneSince: number | undefined;
   #hasStarted = false;
+  /** How far the time has been set back since the start. The deadlines in memory stay that far ahead until the node has restarted. */
+  #setBackMs = 0;
 
   constructor(clock: MessageClock) {
     this.clock = clock;
@@ -69,6 +71,7 @@ export class ClockGuard {
       changed: () => this.#update(samples.offsets(), parts),
     });
     this.#samples = samples;
+    this.#setBackMs = 0;
     this.#awaitsPeers = parts.expectsPeers;
     clock.expirySuspendedAt = clock.now();
     parts.coordinator.announce();
@@ -84,7 +87,9 @@ export class ClockGuard {
     const problem = this.#problem;
     const { correctionMs } = this.clock;
     this.#vote(offsets);
-    this.clock.doubtMs = this.#isAgreed ? 0 : this.#doubtOf(offsets);
+    const isSetBack = this.#hasStarted && this.clock.correctionMs < correctionMs - 2 * CLOCK_TOLERANCE_MS;
+    if (isSetBack) this.#setBackMs += correctionMs - this.clock.correctionMs;
+    this.clock.doubtMs = this.#setBackMs + (this.#isAgreed ? 0 : this.#doubtOf(offsets));
     if (this.#isAgreed || this.#problem !== undefined || this.#aloneSince !== undefined)
       this.#voted.resolve();
     if (this.#problem !== problem) this.#report(parts);
@@ -92,8 +97,7 @@ export class ClockGuard {
       parts.restart("This node's clock differs from the majority's");
     // Restart if message time was set far back, because every deadline in memory would be late by the size of the
     // correction.
-    else if (this.#hasStarted && this.clock.correctionMs < correctionMs - 2 * CLOCK_TOLERANCE_MS)
-      parts.restart("This node's time was set back to the cluster's");
+    else if (isSetBack) parts.restart("This node's time was set back to the cluster's");
   }
 
   #vote(offsets: Offsets): void {
