@@ -76,7 +76,9 @@ def test_clock(polymq, orders):
 
 
 @pytest.mark.polymq(strict_points=["-idle-with-delay-fault"])
-def test_faults(polymq, orders):
+def test_faults(polymq):
+    # The marker starts a broker for this test, which the session's client does not reach.
+    orders = boto3.resource("sqs").get_queue_by_name(QueueName="orders")
     fault = polymq.faults.add("sqs.orders", "delay", delay=900, count=2)
     polymq.faults.add("sqs.orders", "error", operation="ack", probability=0.5, seed=7)
     orders.send_message(MessageBody="held")
