@@ -87,7 +87,7 @@ export class RecordedPublish {
   }
 
   content(): PublishContent {
-    return this.#contentOf?.(this.#message as never) ?? { destination: '', properties: '', body: '' };
+    return this.#contentOf?.(this.#message as never) ?? [];
   }
 
   accept(how: Acceptance): void {

@@ -11,9 +11,9 @@ function relayWith(...names: string[]) {
   const held = new Map(names.map((name) => [name, 0]));
   ledger.watch({ clock, unsettled: () => [...held.values()] });
   const fates: Record<string, string> = {};
-  function publish(body: string, outcome: 'stored' | 'refused', properties = ''): void {
+  function publish(content: string, outcome: 'stored' | 'refused'): void {
     const copy = ledger.record(true);
-    copy.identify(body, () => ({ destination: 'target', properties, body }));
+    copy.identify(content, (text) => [text]);
     if (outcome === 'stored') copy.accept(outcome);
     else copy.refuse({ cause: 'storage-quota', isAnswered: true });
   }
@@ -40,39 +40,6 @@ it('removes the messages of a relay that repeats each refused copy until it is s
     for (const outcome of ['refused', 'refused', 'stored'] as const) publish(name, outcome);
     await ack(name);
   }
-  expect(fates).toEqual({ a: 'removed', b: 'removed' });
-});
-
-it('lets a relay that waits for its answers change the properties of a retry', async () => {
-  const { fates, publish, ack } = relayWith('a', 'b');
-  publish('a', 'stored');
-  publish('b', 'refused', 'attempt 1');
-  await ack('a');
-  publish('b', 'refused', 'attempt 2');
-  publish('b', 'stored', 'attempt 3');
-  await ack('b');
-  expect(fates).toEqual({ a: 'removed', b: 'removed' });
-});
-
-it('tells copies by their properties once a relay has acknowledged ahead of its answers', async () => {
-  const { clock, fates, publish, ack } = relayWith('a', 'b');
-  publish('same', 'refused', 'id a');
-  await ack('a');
-  publish('same', 'stored', 'id b');
-  await nextTurn();
-  clock.advance(RETRY_LIMITS.waitMs);
-  expect(fates).toEqual({ a: 'kept' });
-});
-
-it('awaits the retry of each of two copies that differ only in their properties', async () => {
-  const { fates, publish, ack } = relayWith('a', 'b');
-  for (const name of ['a', 'b']) publish('same', 'refused', name);
-  await ack('a');
-  publish('same', 'stored', 'b');
-  await nextTurn();
-  expect(fates).toEqual({});
-  publish('same', 'stored', 'a');
-  await ack('b');
   expect(fates).toEqual({ a: 'removed', b: 'removed' });
 });
 

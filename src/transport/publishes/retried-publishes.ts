@@ -9,19 +9,13 @@ export const RETRY_LIMITS = {
   publishesMax: 10_000,
 } as const;
 
-type Bytes = Uint8Array | string;
+/** A publish's destination, properties and body. */
+export type PublishContent = readonly (Uint8Array | string)[];
 
-export interface PublishContent {
-  readonly destination: Bytes;
-  readonly properties: Bytes;
-  readonly body: Bytes;
-}
-
-/** The refused publishes with one destination and one body: the numbers of the first and the last, and the hashes of their properties. */
+/** The numbers of the first and the last refused attempt of one publish. */
 interface Attempts {
   readonly first: number;
   last: number;
-  readonly properties: Set<string>;
 }
 
 export interface WaitingAck {
@@ -46,10 +40,8 @@ export class RetriedPublishes {
   /** The number of the last refused publish that the client has not repeated. */
   #lastGivenUp = 0;
   readonly #sources: DeliverySources;
-  /** By the hash of their destination and body. */
+  /** By the hash of their content. */
   readonly #refused = new Map<string, Attempts>();
-  /** The sum of the sizes of their `properties`. */
-  #refusedCount = 0;
   #waiting: WaitingAck[] = [];
   #timer: Timer | undefined;
   #isScheduled = false;
@@ -70,17 +62,12 @@ export class RetriedPublishes {
       // Earlier publishes are no copies of the messages that the client holds.
       if (this.#waiting.length === 0) this.#unmatched = Math.min(this.#unmatched, number - 1 - oldest);
     }
-    const { destination, properties, body } = content();
-    const key = hashOf(destination, body);
-    const propertiesHash = hashOf(properties);
-    const attempts = this.#refused.get(key) ?? { first: number, last: number, properties: new Set() };
-    if (!attempts.properties.has(propertiesHash)) {
-      if (this.#refusedCount >= RETRY_LIMITS.publishesMax) return false;
-      this.#refusedCount++;
-      attempts.properties.add(propertiesHash);
-    }
-    attempts.last = Math.max(attempts.last, number);
-    this.#refused.set(key, attempts);
+    const key = hashOf(content());
+    const attempts = this.#refused.get(key);
+    if (attempts !== undefined) attempts.last = Math.max(attempts.last, number);
+    else if (this.#refused.size < RETRY_LIMITS.publishesMax)
+      this.#refused.set(key, { first: number, last: number });
+    else return false;
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#restartTimer();
     return true;
@@ -88,18 +75,11 @@ export class RetriedPublishes {
 
   /** `content` is needed only while a retry is awaited. */
   onAccepted(number: number, content: PublishContent | undefined): void {
-    const hasAckedAhead = this.#waiting.length > this.#unmatched;
     this.#unmatched++;
     if (content === undefined) return;
-    const key = hashOf(content.destination, content.body);
-    const attempts = this.#refused.get(key);
-    if (attempts === undefined || number < attempts.last) return;
-    // A client that waits for its answers may give a retry a new timestamp or header. For any other, this may be another message's copy.
-    if (hasAckedAhead) {
-      if (!attempts.properties.delete(hashOf(content.properties))) return;
-      this.#refusedCount--;
-    }
-    if (!hasAckedAhead || attempts.properties.size === 0) this.#forget(key, attempts);
+    const key = hashOf(content);
+    if (number < (this.#refused.get(key)?.last ?? Infinity)) return;
+    this.#refused.delete(key);
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#decideSoon();
   }
@@ -121,11 +101,6 @@ export class RetriedPublishes {
     this.#timer = undefined;
     this.#decide();
     for (const { decide } of this.#waiting.splice(0)) decide(true);
-  }
-
-  #forget(key: string, { properties }: Attempts): void {
-    this.#refused.delete(key);
-    this.#refusedCount -= properties.size;
   }
 
   #restartTimer(): void {
@@ -150,10 +125,10 @@ export class RetriedPublishes {
 
   #decide(): void {
     const oldest = this.awaitsRetry ? this.#sources.oldest() : Infinity;
-    for (const [key, attempts] of this.#refused) {
-      if (oldest < attempts.last) continue;
-      this.#forget(key, attempts);
-      this.#lastGivenUp = Math.max(this.#lastGivenUp, attempts.last);
+    for (const [key, { last }] of this.#refused) {
+      if (oldest < last) continue;
+      this.#refused.delete(key);
+      this.#lastGivenUp = Math.max(this.#lastGivenUp, last);
     }
     const refused = [...this.#refused.values()];
     const {
@@ -177,8 +152,8 @@ export class RetriedPublishes {
   }
 }
 
-function hashOf(...pieces: readonly Bytes[]): string {
+function hashOf(content: PublishContent): string {
   const hash = createHash('sha256');
-  for (const piece of pieces) hash.update(`${piece.length}:`).update(piece);
+  for (const piece of content) hash.update(`${piece.length}:`).update(piece);
   return hash.digest('base64');
 }

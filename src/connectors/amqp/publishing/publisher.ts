@@ -77,7 +77,7 @@ function isWide(queues: readonly Queue[], copyBytes: number): boolean {
 }
 
 function contentOf({ publish, properties, body }: IncomingPublish): PublishContent {
-  return { destination: publish.route, properties, body };
+  return [publish.route, properties, body];
 }
 
 function wireContent({ publish, read, body }: Published): Content {

@@ -109,7 +109,7 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
 }
 
 function contentOf({ topic, forwarded, payload }: Message): PublishContent {
-  return { destination: topic, properties: forwarded, body: payload };
+  return [topic, forwarded, payload];
 }
 
 function messageOf(peer: Peer, packet: Publish): Message {
