@@ -9,6 +9,7 @@ import type { ProtocolClient } from '../access/clients.ts';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.ts';
 import type { CoreHooks } from '../core-hooks.ts';
 import type { DeclarationStep } from '../declaration-steps.ts';
+import type { DeclaredResources } from '../declared/declared-kinds.ts';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
 import type { Credentials } from '../access/logins.ts';
 import type { LoginDeadline } from './login-deadline.ts';
@@ -73,6 +74,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
    * and to a copy of the definitions in order to check them. So nothing else may fail because of the configuration once `start` has passed.
    */
   declarations(): readonly DeclarationStep[] | Promise<readonly DeclarationStep[]>;
+  /** The resources that a file can declare. Their operations are called on the controller's leader, before `lead` and at any time after it. */
+  declared?(): DeclaredResources | Promise<DeclaredResources>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;
   /** Logs what is odd about the configuration. It follows `lead`, and the declarations in a check of the configuration. */
