@@ -22,7 +22,12 @@ function read(environment: Record<string, string>, fileText?: string) {
   onTestFinished(() => folder.remove());
   const file = join(folder.path, 'polymq.yaml');
   if (fileText !== undefined) writeFileSync(file, fileText);
-  return readConfig({ flags: new Map(), environment, all: false, ...(fileText !== undefined && { file }) });
+  return readConfig({
+    flags: new Map(),
+    environment,
+    all: false,
+    ...(fileText !== undefined && { files: [file] }),
+  });
 }
 
 describe('without logins', () => {

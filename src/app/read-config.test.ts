@@ -13,7 +13,7 @@ function read(content: string | Buffer, environment: Record<string, string> = {}
   onTestFinished(() => folder.remove());
   const file = join(folder.path, 'polymq.yaml');
   writeFileSync(file, content);
-  return readConfig({ flags: new Map(), file, environment, all: false });
+  return readConfig({ flags: new Map(), files: [file], environment, all: false });
 }
 
 const aws = (yaml: string): string => `connectors:\n  aws:\n    ${yaml}\n`;

@@ -26,6 +26,13 @@ import { givenValue, profileSources, withRelaxedSettings } from './profile.ts';
 import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.ts';
 import { disagreeingNames } from './setting-names.ts';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.ts';
+import { configPaths, mergeFiles, type ConfigPath } from './sources/config-files.ts';
+import {
+  declarationSources,
+  type DeclarationSource,
+  type PlacedSource,
+} from './sources/declaration-sources.ts';
+import type { Setting } from '../ops/config/setting.ts';
 import type { Environment } from '../input/files/variables.ts';
 import { objectSource } from '../ops/config/object-source.ts';
 import { readValue } from '../ops/config/read-value.ts';
@@ -35,8 +42,8 @@ export interface ConfigInput {
   readonly flags: ReadonlyMap<string, unknown>;
   /** The flags that stand for a value of a setting, by its key. */
   readonly shorthands?: ReadonlyMap<string, Shorthand>;
-  /** The file given by `--config`. Default: POLYMQ_CONFIG. */
-  readonly file?: string | undefined;
+  /** The files given by `--config`. They follow that of POLYMQ_CONFIG. */
+  readonly files?: readonly string[] | undefined;
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Enable every connector that no flag, variable or file disables. */
   readonly all: boolean;
@@ -52,25 +59,23 @@ export interface ConfigInput {
   readonly isOffline?: boolean;
 }
 
-/** Loads the configuration. Precedence: flags, environment, file, imports, defaults. Rejects with ConfigError. */
-export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
+export interface LoadedConfig extends Loaded<Config> {
+  /** Every source of the configuration, with its own declarations. */
+  readonly sources: readonly DeclarationSource[];
+}
+
+/** Loads the configuration. Precedence: flags, environment, files, imports, defaults. Rejects with ConfigError. */
+export async function readConfig(input: ConfigInput): Promise<LoadedConfig> {
   const { isPrivate = false } = input;
   const environment = isPrivate ? {} : input.environment;
-  const file = input.file ?? environment['POLYMQ_CONFIG'];
   const choice = input.only && chooseProtocols(input.only, configOfSources([]));
   if (choice !== undefined && choice.problems.length > 0)
     throw new ConfigError(choice.problems.map((problem) => `--only: ${problem}`));
   const flags = new Map([...(choice?.switches ?? []), ...input.flags]);
   const sources: Source[] = [flagSource(flags, input.shorthands), environmentSource(environment)];
   if (isPrivate) sources.unshift(valuesSource('flag', new Map(Object.entries(PRIVATE_SETTINGS))));
-  let emptyFileProblem: string | undefined;
-  if (file !== undefined && file !== '') {
-    const name = input.file === undefined ? 'POLYMQ_CONFIG' : '--config';
-    const text = readConfigFile(name, file);
-    if (text.trim() === '') emptyFileProblem = emptyFile(name, file).message;
-    const { yamlSource } = await import('../ops/config/yaml-source.ts');
-    sources.push(yamlSource(file, text, SETTINGS, input.environment));
-  }
+  const files = await readFiles(configPaths(input.files ?? [], environment), input.environment);
+  sources.push(mergeFiles(files.map(({ source }) => source)));
   const aliases = readKubemqAliases(environment, sources);
   sources.unshift(aliases.source);
   const switches = input.all ? Object.fromEntries(CONNECTOR_SWITCHES.map((key) => [key, true])) : {};
@@ -92,24 +97,27 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     valuesSource('default', new Map<string, unknown>([...memoryDefaults(), ...Object.entries(switches)])),
   ];
   const foreign = await readForeignVariables([...sources, ...defaults], environment);
-  const loaded = loadConfig(
-    settingsSchema,
-    // The imports come first, because their lists include the entries of the other sources.
-    withRelaxedSettings(
-      withImpliedDefaults([valuesSource('import', imported), ...sources, foreign.source], defaults),
-    ),
+  // The imports come first, because their lists include the entries of the other sources.
+  const ranked = withRelaxedSettings(
+    withImpliedDefaults([valuesSource('import', imported), ...sources, foreign.source], defaults),
   );
+  const loaded = loadConfig(settingsSchema, ranked);
   // A file that was cut off or never filled would start a broker without its guards, on another store.
-  if (emptyFileProblem !== undefined && loaded.config.authentication.enable !== false)
-    throw new ConfigError([emptyFileProblem]);
-  const unsupported = checkUnsupportedVariables(environment, loaded.config, file);
+  const emptyFiles = files.filter(({ isEmpty }) => isEmpty);
+  if (emptyFiles.length > 0 && loaded.config.authentication.enable !== false)
+    throw new ConfigError(emptyFiles.map(({ givenBy, path }) => emptyFile(givenBy, path).message));
+  const unsupported = checkUnsupportedVariables(
+    environment,
+    loaded.config,
+    files.map(({ path }) => path),
+  );
   const unguarded = [...aliases.problems, ...unsupported.problems];
   if (unguarded.length > 0 && input.isOffline !== true) throw new ConfigError(unguarded);
   imports?.requireComplete(loaded.config.strict.points);
   const warnings = [
     ...(imports?.notes ?? []),
     ...loaded.warnings,
-    ...disagreeingNames([...sources, ...profile], loaded.config),
+    ...disagreeingNames([...sources, ...files.map(({ source }) => source), ...profile], loaded.config),
     ...aliases.warnings,
     ...unsupported.warnings,
     ...(isPrivate ? [] : volumeWarnings(loaded.config, readMounts())),
@@ -118,7 +126,12 @@ export async function readConfig(input: ConfigInput): Promise<Loaded<Config>> {
     ...unusedDeclarations(loaded.config),
     ...unusedParts(loaded.config, (key) => asBoolean(givenValue(sources, key)) === true),
   ];
-  return checked({ ...loaded, warnings }, input.isOffline);
+  const winnerOf = (setting: Setting): Source | undefined =>
+    (imported.has(setting.key) ? sources : ranked).find((one) => one.valueOf(setting) !== undefined);
+  return {
+    ...checked({ ...loaded, warnings }, input.isOffline),
+    sources: declarationSources({ files, imports: imports?.sources ?? [], winnerOf }),
+  };
 }
 
 /** Configuration given by a program: a nested object in which every field is optional. */
@@ -192,6 +205,28 @@ function checked(loaded: Loaded<Config>, isOffline = false): Loaded<Config> {
   const problems = crossProblems(loaded.config, isOffline);
   if (problems.length > 0) throw new ConfigError(problems);
   return loaded;
+}
+
+interface ConfigFile extends ConfigPath, PlacedSource {
+  readonly isEmpty: boolean;
+}
+
+/** `environment` supplies the variables that the files refer to. */
+async function readFiles(
+  paths: readonly ConfigPath[],
+  environment: Environment,
+): Promise<readonly ConfigFile[]> {
+  if (paths.length === 0) return [];
+  const { yamlSource } = await import('../ops/config/yaml-source.ts');
+  return paths.map(({ path, givenBy }) => {
+    const text = readConfigFile(givenBy, path);
+    return {
+      path,
+      givenBy,
+      isEmpty: text.trim() === '',
+      source: yamlSource(path, text, SETTINGS, environment),
+    };
+  });
 }
 
 function readConfigFile(name: string, file: string): string {

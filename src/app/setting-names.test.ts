@@ -95,7 +95,7 @@ const CASES = SETTINGS.flatMap((setting) => [
   ...pairsOf([setting.key, ...setting.otherKeys]).map((names) => ({
     setting,
     names,
-    give: (values: Variables) => read(setting.key, {}, { file: written(JSON.stringify(values)) }),
+    give: (values: Variables) => read(setting.key, {}, { files: [written(JSON.stringify(values))] }),
   })),
 ]);
 
@@ -171,7 +171,7 @@ describe('two names of one setting', () => {
   it('agree in different notations, and do not compete across levels', async () => {
     const environment = { REST_BODY_LIMIT: '1M', CONNECTORS_REST_BODY_LIMIT: '1048576', REST_ENABLE: 'yes' };
     const file = written('connectors: { rest: { enable: false } }');
-    expect(await read('rest.enable', environment, { file })).toEqual({ value: true, warnings: [] });
+    expect(await read('rest.enable', environment, { files: [file] })).toEqual({ value: true, warnings: [] });
   });
 
   it('name the flag that overrides both', async () => {
@@ -199,14 +199,14 @@ describe('two names of one setting', () => {
     ['api.port', '{ api.port: 1, api: { port: 2 } }', 2, 1],
     ['rest.port', 'rest: { port: }\nconnectors: { rest: { port: 2 } }', 2, 0],
   ])('are settled for %s in the file %j', async (key, text, expected, count) => {
-    const { value, warnings } = await read(key, {}, { file: written(text) });
+    const { value, warnings } = await read(key, {}, { files: [written(text)] });
     expect(value).toBe(expected);
     expect(warnings).toHaveLength(count);
   });
 
   it("let KubeMQ's variable close a port that the file opens", async () => {
     const file = written('connectors: { ce: { enable: true } }');
-    expect(await read('connectors.ce.enable', { CONNECTORSCE_ENABLE: 'false' }, { file })).toEqual({
+    expect(await read('connectors.ce.enable', { CONNECTORSCE_ENABLE: 'false' }, { files: [file] })).toEqual({
       value: false,
       warnings: [expect.stringContaining('CONNECTORSCE_ENABLE counts')],
     });

@@ -18,9 +18,8 @@ const TEXT_OR_FILE: readonly (readonly [text: string, file: string])[] = [
 
 /** One warning for each setting whose names disagree within a level of precedence. `sources` are in the order of their rank. */
 export function disagreeingNames(sources: readonly Source[], config: Config): readonly string[] {
-  const levels = [...new Set(sources.map(({ name }) => name))].map((level) =>
-    sources.filter(({ name }) => name === level),
-  );
+  // A later file is meant to override an earlier one, so each file is a level.
+  const levels = [...Map.groupBy(sources, (one) => (one.name === 'file' ? one : one.name)).values()];
   const winnerOf = (setting: Setting): string =>
     sources.find((one) => one.valueOf(setting) !== undefined)?.nameOf(setting) ?? setting.environment;
   const ofOneSetting = SETTINGS.flatMap((setting) => {

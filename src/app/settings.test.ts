@@ -78,14 +78,14 @@ describe('reading the configuration', () => {
     ]);
   });
 
-  it('reads the file that POLYMQ_CONFIG names, `--config` first', async () => {
+  it('reads the file that POLYMQ_CONFIG names, and then those of `--config`', async () => {
     const folder = temporaryFolder();
     try {
       const [one, two] = [join(folder.path, 'one.yaml'), join(folder.path, 'two.yaml')];
       writeFileSync(one, 'host: 127.0.0.1\n');
       writeFileSync(two, 'host: 127.0.0.2\n');
-      const hostOf = async (file?: string): Promise<string> =>
-        (await readConfig({ ...none, environment: { POLYMQ_CONFIG: one }, file })).config.host;
+      const hostOf = async (...files: string[]): Promise<string> =>
+        (await readConfig({ ...none, environment: { POLYMQ_CONFIG: one }, files })).config.host;
       expect(await hostOf()).toBe('127.0.0.1');
       expect(await hostOf(two)).toBe('127.0.0.2');
     } finally {
@@ -94,7 +94,7 @@ describe('reading the configuration', () => {
   });
 
   it('refuses a file that is not there', async () => {
-    await expect(readConfig({ ...none, file: '/no/such/file.yaml' })).rejects.toThrow(
+    await expect(readConfig({ ...none, files: ['/no/such/file.yaml'] })).rejects.toThrow(
       /^--config: \/no\/such\/file\.yaml cannot be read/,
     );
   });

@@ -4,14 +4,19 @@ import { ConfigError, type Loaded } from '../../ops/config/load.ts';
 import { textOfDefault, type Setting } from '../../ops/config/setting.ts';
 import { privateDefaults } from '../dev/private-broker.ts';
 import { ignoredDevVariables } from '../profile.ts';
-import { misspeltVariables, readConfig } from '../read-config.ts';
+import { misspeltVariables, readConfig, type LoadedConfig } from '../read-config.ts';
 import { SETTINGS, type Config } from '../settings.ts';
+import { configPaths } from '../sources/config-files.ts';
 import { addImportOptions, importRequestOf, repeated } from './broker/import-options.ts';
 import { CommandFailure, EXIT, type Terminal } from './terminal/output.ts';
 
 /** Gives a command `--config`, `--all`, `--only`, `--strict`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {
-  command.option('--config <file>', 'YAML or JSON configuration file (environment: POLYMQ_CONFIG)');
+  command.option(
+    '--config <file>',
+    'YAML or JSON configuration file; repeatable (environment: POLYMQ_CONFIG)',
+    repeated,
+  );
   command.option('--all', 'enable every connector that is not explicitly disabled');
   command.addOption(
     new Option('--only <protocols>', 'serve only these protocols, separated by commas')
@@ -89,8 +94,8 @@ function variableWarnings(environment: Terminal['environment']): readonly Config
 
 /** The files from which `configOf` reads settings. */
 export function configPathsOf(command: Command, { environment }: Terminal): readonly string[] {
-  const file = (command.getOptionValue('config') as string | undefined) ?? environment['POLYMQ_CONFIG'] ?? '';
-  return [...(file === '' ? [] : [file]), ...importRequestOf(command, environment).files];
+  const files = configPaths((command.getOptionValue('config') as string[] | undefined) ?? [], environment);
+  return [...files.map(({ path }) => path), ...importRequestOf(command, environment).files];
 }
 
 /** The configuration a command was given. Rejects with CommandFailure with one line per problem. */
@@ -98,7 +103,7 @@ export async function configOf(
   command: Command,
   terminal: Terminal,
   { isPrivate = false, isOffline = false } = {},
-): Promise<Loaded<Config>> {
+): Promise<LoadedConfig> {
   const given = command.opts<Record<string, unknown>>();
   const flags = new Map<string, unknown>();
   const options = new Map(command.options.map((option) => [option.long, option]));
@@ -113,7 +118,7 @@ export async function configOf(
       shorthands: new Map(
         given['strict'] === true ? [['strict.enable', { flag: '--strict', value: 'true' }]] : [],
       ),
-      file: given['config'] as string | undefined,
+      files: given['config'] as string[] | undefined,
       environment: terminal.environment,
       all: given['all'] === true,
       only: given['only'] as readonly string[] | undefined,

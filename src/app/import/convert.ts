@@ -17,6 +17,8 @@ interface Imported extends ImportedFile {
 
 interface Converted extends Imported {
   readonly path: string;
+  /** The file or folder that the user has given. */
+  readonly argument: string;
 }
 
 /** Converts files and folders. Each note begins with its file. Rejects with ConfigError. */
@@ -25,7 +27,7 @@ export async function convertPaths(paths: readonly string[], options: ImportOpti
   const together = inputs.flatMap((input) => ('file' in input ? [input.file] : []));
   const converted: Converted[] = [];
   for (const input of inputs) {
-    const { path } = input;
+    const { path, argument } = input;
     const {
       settings,
       notes,
@@ -34,6 +36,7 @@ export async function convertPaths(paths: readonly string[], options: ImportOpti
     } = await about(path, () => convert(input, options, together));
     converted.push({
       path,
+      argument,
       settings,
       missingParameters,
       chartValues,

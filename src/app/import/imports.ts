@@ -5,9 +5,10 @@ import { selectPoints } from '../../core/strict/selection.ts';
 import { ConfigError } from '../../ops/config/load.ts';
 import { readValue } from '../../ops/config/read-value.ts';
 import { withoutPasswords } from '../../ops/config/setting.ts';
-import type { Source } from '../../ops/config/source.ts';
+import { valuesSource, type Source } from '../../ops/config/source.ts';
 import type { ChartValues } from './chart-values.ts';
 import { SETTINGS } from '../settings.ts';
+import type { PlacedSource } from '../sources/declaration-sources.ts';
 import { convertPaths } from './convert.ts';
 import { mergeSetting } from './merge.ts';
 import { IMPORT_POINTS } from './strict-points.ts';
@@ -22,6 +23,8 @@ export interface ImportRequest extends ImportOptions {
 export interface Imports {
   /** The imported settings by key. A list includes the entries that were given. Other settings that were given are left out. */
   readonly values: ReadonlyMap<string, unknown>;
+  /** What each file or folder of the request gives by itself. */
+  readonly sources: readonly PlacedSource[];
   /** In place of `values`, if the only file describes an installation on Kubernetes. */
   readonly chartValues: ChartValues | undefined;
   /** What was left out, and the conflicts. */
@@ -33,6 +36,7 @@ export interface Imports {
 /** Converts files and merges them into the `given` sources. Those win over the files, and an earlier file over a later one. Rejects with ConfigError. */
 export async function readImports(request: ImportRequest, given: readonly Source[] = []): Promise<Imports> {
   const values = new Map<string, unknown>();
+  const valuesByArgument = new Map<string, Map<string, unknown>>();
   const notes: string[] = [];
   const converted = await convertPaths(request.files, request);
   const installation = converted.find(({ chartValues }) => chartValues !== undefined);
@@ -40,7 +44,8 @@ export async function readImports(request: ImportRequest, given: readonly Source
     throw new ConfigError([
       `${installation.path}: this describes an installation on Kubernetes. Convert it by itself with \`polymq import\`, which prints values for the Helm chart`,
     ]);
-  for (const { path: file, ...imported } of converted) {
+  for (const { path: file, argument, ...imported } of converted) {
+    const own = valuesByArgument.getOrInsert(argument, new Map());
     for (const note of imported.notes) notes.push(note);
     for (const setting of SETTINGS.filter(({ key }) => key in imported.settings)) {
       const { key } = setting;
@@ -48,6 +53,8 @@ export async function readImports(request: ImportRequest, given: readonly Source
       const errors = readValue(setting, value).problems.filter(({ isWarning }) => isWarning !== true);
       if (errors.length > 0)
         throw new ConfigError(errors.map(({ path, text }) => `${file}: ${key}${textOfPath(path)}: ${text}`));
+      // The merge with all other sources below reports the conflicts.
+      own.set(key, own.has(key) ? mergeSetting(setting, own.get(key), value, () => undefined) : value);
       const source = given.find((one) => one.valueOf(setting) !== undefined);
       const earlier = values.get(key) ?? (source && readValue(setting, source.valueOf(setting)).value);
       // An invalid value stays with its source, which reports it.
@@ -75,5 +82,9 @@ export async function readImports(request: ImportRequest, given: readonly Source
     if (hasSkipped(notes) && selectPoints(false, points)(point))
       throw new ConfigError([...notes, `the import is incomplete (strict point ${point.name})`]);
   };
-  return { values, chartValues: installation?.chartValues, notes, requireComplete };
+  const sources = Array.from(valuesByArgument, ([path, own]) => ({
+    path,
+    source: valuesSource('import', own),
+  }));
+  return { values, sources, chartValues: installation?.chartValues, notes, requireComplete };
 }

@@ -20,8 +20,8 @@ export const KNOWN_FORMATS = [
 /** A key of Terraform's state and plan. They are often large, so they are not read as YAML. */
 const SHOWN = /"(terraform_version"\s*:|format_version"\s*:\s*"[\d.]+"\s*\})/;
 
-/** What one conversion reads. `path` is how the user has named it. */
-export type Input = { readonly path: string } & (
+/** What one conversion reads. `argument` is the path that the user has given: `path` itself, or its folder. */
+export type Input = { readonly path: string; readonly argument: string } & (
   | { readonly file: ForeignFile }
   | { readonly shown: Table }
   | { readonly folder: string; readonly files: string[]; readonly variableFiles: readonly string[] }
@@ -50,12 +50,13 @@ export async function inputsOf(paths: readonly string[]): Promise<readonly Input
         : filesOf(folder, CONFIGURATION_FILE);
     if (found.length === 0) {
       for (const file of folder === undefined ? [path] : await about(path, () => filesIn(path)))
-        inputs.push(await about(file, () => read(file)));
+        inputs.push(await about(file, () => read(file, path)));
       continue;
     }
     const key = resolve(folder ?? dirname(path));
     const files = roots.get(key) ?? [];
-    if (!roots.has(key)) inputs.push({ path, folder: folder ?? dirname(path), files, variableFiles });
+    if (!roots.has(key))
+      inputs.push({ path, argument: path, folder: folder ?? dirname(path), files, variableFiles });
     roots.set(key, files);
     files.push(...found.filter((file) => !files.some((other) => resolve(other) === resolve(file))));
   }
@@ -66,7 +67,7 @@ export async function inputsOf(paths: readonly string[]): Promise<readonly Input
   return inputs;
 }
 
-function read(path: string): Input {
+function read(path: string, argument: string): Input {
   const text = readTextFile('import', path);
   if (/^\{.*"@module":"(terraform|tofu)\.ui"/.test(text.slice(0, 4096)))
     throw new ContentError(
@@ -74,8 +75,8 @@ function read(path: string): Input {
     );
   const shown = /^\s*[{/]/.test(text) && SHOWN.test(text) ? parseJson(text) : undefined;
   return isTable(shown) && ('terraform_version' in shown || 'format_version' in shown)
-    ? { path, shown }
-    : { path, file: readForeignFile(path, text) };
+    ? { path, argument, shown }
+    : { path, argument, file: readForeignFile(path, text) };
 }
 
 function isFolder(path: string): boolean {

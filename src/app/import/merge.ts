@@ -1,17 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
-import { stringifyExactJson, withLongIntegers } from '../../base/exact-json.ts';
-import { isTable, type Table } from '../../input/schemas/read.ts';
+import { withLongIntegers } from '../../base/exact-json.ts';
+import { isTable } from '../../input/schemas/read.ts';
 import { readValue } from '../../ops/config/read-value.ts';
 import type { Setting } from '../../ops/config/setting.ts';
-import { DESCRIPTORS } from '../serving/connectors.ts';
-
-/** The fields that tell which resource an entry of a list declares: those of the first group whose first field it has. */
-const IDENTITIES = [
-  ['name', 'group', 'vhost', 'region', 'accountId'],
-  ['queue', 'function', 'url'],
-  ['function'],
-  ['url'],
-] as const;
+import { identifierOf, identityOf, isResourceList } from '../sources/entry-identity.ts';
 
 /** Hears of a place where the later value differs from the earlier one, and is not used. */
 type OnConflict = (place: string) => void;
@@ -32,11 +24,8 @@ export function mergeSetting(
     return earlier;
   }
   const normalEntry = (entry: unknown): unknown => (normal([entry]) as unknown[] | undefined)?.[0];
-  const keyFields = DESCRIPTORS.flatMap(({ importer }) => importer?.keyFields?.[setting.key] ?? []);
-  const identify = (entry: unknown): string =>
-    keyFields.length > 0 && isTable(entry)
-      ? keyFields.map((field) => entry[field]).join(', ')
-      : identityOf(normalEntry(entry));
+  const identifyChecked = identifierOf(setting);
+  const identify = (entry: unknown): string => identifyChecked(normalEntry(entry));
   return joined(earlier, later, identify, (first, second, label) => {
     const place = `${setting.key} (${label})`;
     const both = merged(normalEntry(first), normalEntry(second), place, onConflict);
@@ -80,18 +69,4 @@ function merged(earlier: unknown, later: unknown, place: string, onConflict: OnC
     );
   if (!isDeepStrictEqual(earlier, later)) onConflict(place);
   return earlier;
-}
-
-function isResourceList(value: unknown): value is readonly Table[] {
-  return Array.isArray(value) && value.every((entry) => fieldsOf(entry) !== undefined);
-}
-
-function fieldsOf(entry: unknown): readonly unknown[] | undefined {
-  if (!isTable(entry)) return undefined;
-  return IDENTITIES.find(([first]) => first in entry)?.flatMap((field) => entry[field] ?? []);
-}
-
-/** An entry without identifying fields, such as a binding, is identified by all its content. */
-function identityOf(entry: unknown): string {
-  return fieldsOf(entry)?.join(', ') ?? stringifyExactJson(entry ?? null);
 }

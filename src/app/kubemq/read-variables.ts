@@ -142,16 +142,16 @@ interface UnsupportedVariable {
   readonly isOpen: boolean;
 }
 
-/** KubeMQ's variables that have no effect. `file` is Polymq's own configuration file. */
+/** KubeMQ's variables that have no effect. `files` are Polymq's own configuration files. */
 export function unsupportedVariables(
   environment: Environment,
   config: Config,
-  file: string | undefined,
+  files: readonly string[],
 ): readonly UnsupportedVariable[] {
   return Object.entries(environment).flatMap(([name, text]) => {
     const row = rowsOf(name).find((one) => one.kind === 'unsupported');
     if (row === undefined || text === undefined || isServiceLink(name, text)) return [];
-    if ((text === '' && row.countsEmpty !== true) || row.isSilent?.(text.trim(), config, file) === true)
+    if ((text === '' && row.countsEmpty !== true) || row.isSilent?.(text.trim(), config, files) === true)
       return [];
     return { name, advice: row.advice, isOpen: row.guard?.isOpen(config) === true };
   });
@@ -161,10 +161,10 @@ export function unsupportedVariables(
 export function checkUnsupportedVariables(
   environment: Environment,
   config: Config,
-  file: string | undefined,
+  files: readonly string[],
 ): Findings {
   const findings: Findings = { problems: [], warnings: [] };
-  for (const { name, advice, isOpen } of unsupportedVariables(environment, config, file)) {
+  for (const { name, advice, isOpen } of unsupportedVariables(environment, config, files)) {
     if (isOpen)
       findings.problems.push(
         `${name}: can guard a port in KubeMQ, and would not here. ${advice} Then remove ${name}`,

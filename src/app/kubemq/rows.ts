@@ -29,7 +29,7 @@ interface Unsupported {
   /** Why it is not needed, or what replaces it. The message and the manual both show it. */
   readonly advice: string;
   /** Whether this value needs no message. `file` is Polymq's own configuration file. */
-  readonly isSilent?: (text: string, config: Config, file: string | undefined) => boolean;
+  readonly isSilent?: (text: string, config: Config, files: readonly string[]) => boolean;
   /** In KubeMQ, an empty value has a meaning too. */
   readonly countsEmpty?: boolean;
   readonly guard?: Guard;

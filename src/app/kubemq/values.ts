@@ -90,10 +90,10 @@ export function zeroAs(limit: number): { convert: (text: string) => unknown; not
 }
 
 /** Whether `CONFIG` holds or names a file that could guard one of KubeMQ's ports. Other programs use that variable too. */
-export function isGuardingFile(text: string, ownFile: string | undefined): boolean {
+export function isGuardingFile(text: string, ownFiles: readonly string[]): boolean {
   if (!/\.(ya?ml|toml)$/i.test(text))
     return GUARDING_SECTION.test((bytesInBase64(text)?.toString() ?? text).trim());
-  if (ownFile !== undefined && resolve(ownFile) === resolve(text)) return false;
+  if (ownFiles.some((file) => resolve(file) === resolve(text))) return false;
   try {
     return GUARDING_SECTION.test(readTextFile('CONFIG', text));
   } catch (error) {

@@ -107,7 +107,7 @@ describe("KubeMQ's aliases", () => {
   it("give way to Polymq's names and bounds, with a warning", async () => {
     const { config, warnings } = await read(
       { CONNECTORS_GCP_PORT: '1', CONNECTORS_AMQP_FRAME_MAX: '4096', LOG_LEVEL: '0' },
-      { file: written('connectors: { pubSub: { port: 2 } }'), flags: new Map([['log.level', 'warn']]) },
+      { files: [written('connectors: { pubSub: { port: 2 } }')], flags: new Map([['log.level', 'warn']]) },
     );
     expect(config).toMatchObject({ log: { level: 'warn' }, connectors: { pubSub: { port: 2 } } });
     expect(warnings).toEqual([
@@ -123,7 +123,7 @@ describe("KubeMQ's aliases", () => {
     '\ufeff[{"AccessKeyID":"shop","SecretAccessKey":"hunter2"}]\r\n',
   ])('read the AWS keys %j, even beside an empty list in the file', async (text) => {
     const file = written('connectors: { aws: { credentials: [] } }');
-    const { config } = await read({ CONNECTORS_AWS_CREDENTIALS_DATA: text }, { file });
+    const { config } = await read({ CONNECTORS_AWS_CREDENTIALS_DATA: text }, { files: [file] });
     expect(config.connectors.aws.credentials).toEqual([KEY]);
   });
 });
@@ -191,7 +191,7 @@ describe('a variable that guards a port in KubeMQ', () => {
   it("tells KubeMQ's file in CONFIG from Polymq's own and from another program's", async () => {
     const file = written('api:\n  port: 1\n');
     await expect(read({ CONFIG: file })).rejects.toThrow(/^CONFIG: /);
-    expect((await read({ CONFIG: file }, { file })).warnings).toEqual([]);
+    expect((await read({ CONFIG: file }, { files: [file] })).warnings).toEqual([]);
     expect((await read({ CONFIG: written('theme: dark') })).warnings).toEqual([]);
   });
 

@@ -131,7 +131,7 @@ export const KUBEMQ_VARIABLES: Readonly<Record<string, readonly Row[]>> = {
       'CONFIG',
       "Polymq does not read KubeMQ's configuration file. `polymq import` converts it, if it is in YAML.",
       {
-        isSilent: (text, config, file) => !isDeployed(config) || !isGuardingFile(text, file),
+        isSilent: (text, config, files) => !isDeployed(config) || !isGuardingFile(text, files),
         guard: {
           when: 'if its YAML or TOML file is unreadable, or has a section for the API, connectors or security',
           isOpen: isDeployed,

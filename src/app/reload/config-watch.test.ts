@@ -25,7 +25,7 @@ async function watching(first: Files, imported: readonly string[] = []) {
   const imports = { files, environment, parameters: new Map() };
   const watch = await ConfigWatch.open({
     paths: [file, ...files],
-    read: () => readConfig({ flags: new Map(), file, environment, all: true, imports }),
+    read: () => readConfig({ flags: new Map(), files: [file], environment, all: true, imports }),
   });
   const warnings: string[] = [];
   const log = { ...silentLog, warn: (...line: unknown[]) => void warnings.push(JSON.stringify(line)) };

@@ -1,20 +1,21 @@
 // Notices changes of the configuration's files. The declared users and the protocols' own lists take effect, and everything else is reported as needing a restart.
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '../../base/log.ts';
-import type { Loaded } from '../../ops/config/load.ts';
 import type { DeclaredUser } from '../../ops/config/users.ts';
+import type { LoadedConfig } from '../read-config.ts';
 import { enabledConnectors, valueAt } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
+import type { DeclarationSource } from '../sources/declaration-sources.ts';
 import { digestOfPath, isReadOnce } from './file-digest.ts';
 
 const USERS_KEY = 'authentication.users';
 
 /** Where a configuration comes from. */
 export interface ConfigFiles {
-  /** The configuration file and the imported files. */
+  /** The configuration files and the imported files. */
   readonly paths: readonly string[];
   /** Reads the configuration with the process's flags and variables. Rejects if it is invalid. */
-  readonly read: () => Promise<Loaded<Config>>;
+  readonly read: () => Promise<LoadedConfig>;
 }
 
 /** A file that a connector reads only when it starts. */
@@ -27,11 +28,13 @@ interface StartFile {
 /** One watch serves all instances of a process, so that a node which joins its cluster again keeps the latest users. */
 export class ConfigWatch {
   /** The configuration of the process's start. */
-  readonly loaded: Loaded<Config>;
+  readonly loaded: LoadedConfig;
   /** The users who are in force. */
   users: readonly DeclaredUser[];
   /** The last valid configuration, whose lists of credentials are in force. */
   latest: Config;
+  /** The sources of `latest`. */
+  latestSources: readonly DeclarationSource[];
   /** The keys of the settings whose changes wait for a restart. */
   restartNeeded: readonly string[] = [];
   readonly #files: ConfigFiles;
@@ -57,7 +60,7 @@ export class ConfigWatch {
   }
 
   private constructor(
-    loaded: Loaded<Config>,
+    loaded: LoadedConfig,
     files: ConfigFiles,
     digest: string,
     startFiles: readonly StartFile[],
@@ -65,6 +68,7 @@ export class ConfigWatch {
     this.loaded = loaded;
     this.users = loaded.config.authentication.users;
     this.latest = loaded.config;
+    this.latestSources = loaded.sources;
     this.#files = files;
     this.#digest = digest;
     this.#startFiles = startFiles;
@@ -84,7 +88,7 @@ export class ConfigWatch {
   async #readSettings(checkUsers: (users: readonly DeclaredUser[]) => void): Promise<void> {
     const digest = await digestOfAll(this.#files.paths);
     if (digest === this.#digest) return;
-    const { config: fresh } = await this.#files.read();
+    const { config: fresh, sources } = await this.#files.read();
     const { users } = fresh.authentication;
     checkUsers(users);
     // The first user turns the checks of rights on, and the last one turns them off. Only a start can do that.
@@ -92,6 +96,7 @@ export class ConfigWatch {
     if (takesUsers) this.users = users;
     this.#digest = digest;
     this.latest = fresh;
+    this.latestSources = sources;
     // The first and the last entry of a list decide whether its protocol asks for a login, which only a start changes.
     const takenKeys = enabledConnectors(this.loaded.config).flatMap(({ login }) =>
       login !== undefined && [this.loaded.config, fresh].every((one) => login.listed(one).length > 0)

@@ -7,7 +7,7 @@ import { OpenGate } from '../../core/access/gatekeeper.ts';
 import { readTextFile } from '../../input/files/read-file.ts';
 import { isTable, readShape } from '../../input/schemas/read.ts';
 import { structure } from '../../input/schemas/shapes.ts';
-import { valuesSource } from '../../ops/config/source.ts';
+import { valuesSource, type Source } from '../../ops/config/source.ts';
 import { yamlSource } from '../../ops/config/yaml-source.ts';
 import { connectionDetails, PRIVATE_SETTINGS, privateDefaults } from '../dev/private-broker.ts';
 import { startOnStandardPorts } from '../dev/standard-ports.ts';
@@ -17,12 +17,18 @@ import { configOfSources } from '../read-config.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import { SingleNodeRoot } from '../single-node-root.ts';
 import { requireNodeVersion } from '../version.ts';
+import { mergeFiles } from '../sources/config-files.ts';
 import { explainListenFailure } from '../serving/listen-failure.ts';
 import { NO_HOST } from '../../core/access/resource.ts';
 
+const configShape = v.union([v.string(), v.custom(isTable)]);
+
 const optionsShape = structure({
   config: v.optional(
-    v.union([v.string(), v.custom(isTable)], 'must be settings, or the path of a file with settings'),
+    v.union(
+      [configShape, v.array(configShape)],
+      'must be settings, or the path of a file with settings, or a list of those',
+    ),
   ),
   protocols: v.optional(v.array(v.string('must be the name of a protocol'), 'must be a list of protocols')),
   strict: v.optional(v.boolean('must be true or false')),
@@ -93,10 +99,13 @@ function readOptions(options: unknown): Options {
 
 /** The given settings are read as a configuration file is. They rank above the test defaults, but cannot turn the test API off. */
 function configOf({ config = {}, protocols, strict, strictPoints, standardPorts }: Options): Config {
-  const given =
-    typeof config === 'string'
-      ? yamlSource(config, readTextFile('config', config), SETTINGS)
-      : yamlSource('config', stringifyExactJson(config), SETTINGS);
+  const sourceOf = (one: unknown, name: string): Source =>
+    typeof one === 'string'
+      ? yamlSource(one, readTextFile(name, one), SETTINGS)
+      : yamlSource(name, stringifyExactJson(one), SETTINGS);
+  const given = Array.isArray(config)
+    ? mergeFiles(config.map((one, index) => sourceOf(one, `config[${index}]`)))
+    : sourceOf(config, 'config');
   const defaults = { ...privateDefaults(standardPorts, [given]), ...(protocols && switchesFor(protocols)) };
   return configOfSources([
     valuesSource(

@@ -4,8 +4,8 @@ import type { TestBrokerConfig } from './gen/config-types.ts';
 export type { TestBrokerConfig };
 
 export interface TestBrokerOptions {
-  /** Settings in the shape of polymq.yaml, or the path of such a file. An unknown key is an error. */
-  readonly config?: TestBrokerConfig | string | undefined;
+  /** Settings in the shape of polymq.yaml, or the path of such a file. A list of them is merged in order. An unknown key is an error. */
+  readonly config?: TestBrokerConfig | string | readonly (TestBrokerConfig | string)[] | undefined;
   /** The protocols to serve, in the words of `--protocol`, such as `['sqs', 'amqp']`. Default: all. An `enable` in `config` ranks above it. */
   readonly protocols?: readonly string[] | undefined;
   /** Makes likely mistakes fail, such as a check on an unknown channel. Default: they get a process warning. See docs/strict-mode.md. */

@@ -150,5 +150,6 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
     }),
     load: async ({ connectors }) => (await import('./protocol.ts')).loadProtocol(connectors.mqtt),
   },
+  importer: { keyFields: { 'connectors.mqtt.sharedSubscriptions': ['name', 'filter'] } },
   loadStored: async () => (await import('./stored.ts')).stored,
 };

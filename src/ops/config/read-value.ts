@@ -1,9 +1,11 @@
+import * as v from 'valibot';
 import { readWritten, type Conformed } from '../../input/files/conform.ts';
 import { formOf, plainNamesOf } from '../../input/files/form.ts';
 import { tryJson, withoutJsonComments } from '../../input/files/json.ts';
 import type { Problem } from '../../input/files/problem.ts';
 import { asText } from '../../input/files/scalars.ts';
 import { didYouMean, likelyName } from '../../input/files/suggest.ts';
+import { partsOf } from '../../input/schemas/parts.ts';
 import { withoutPasswords, type Setting } from './setting.ts';
 
 /** Keys of the settings that count bytes. */
@@ -25,6 +27,29 @@ export function readValue(setting: Setting, raw: unknown): Conformed<unknown> {
       ? `${why} (the given value is secret and not shown)`
       : `${why} (got ${shown(setting, raw)})`,
   );
+}
+
+/** The entries of a list, as they were written and after their check. */
+interface Entries {
+  readonly written: readonly unknown[];
+  readonly checked: readonly unknown[];
+}
+
+/**
+ * Reads one of the lists that together form a setting's value, so it leaves out the rules for the whole list. Undefined if `raw` is no
+ * list or has an invalid entry, which `readValue` explains.
+ */
+export function readEntries(setting: Setting, raw: unknown): Entries | undefined {
+  const item = partsOf(setting.field).find(({ type }) => type === 'array')?.item as
+    | v.GenericSchema
+    | undefined;
+  if (item === undefined) throw new Error(`${setting.key} is not a list`);
+  const text = asText(raw);
+  const value = text === undefined ? raw : fromText(setting, text, raw);
+  const written: unknown = takesNames(setting) && asText(value) !== undefined ? [value] : value;
+  if (!Array.isArray(written)) return undefined;
+  const checked = readWritten(v.array(item), written, setting.secret).value;
+  return checked && { written, checked };
 }
 
 function failure(text: string): Conformed<unknown> {

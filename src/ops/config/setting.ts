@@ -61,6 +61,11 @@ export function settingsOf(schema: Group): readonly Setting[] {
   );
 }
 
+/** Whether the setting's value is a list of entries, such as queues or users. */
+export function isList({ kind }: Setting): boolean {
+  return kind === 'declarations' || kind === 'pairs';
+}
+
 /** A setting's default as it would be written, '' when there is none. */
 export function textOfDefault(setting: Setting, defaultValue = setting.defaultValue): string {
   if (typeof defaultValue === 'string') return defaultValue;

@@ -30,7 +30,7 @@ it.each<[string, () => Partial<ConfigInput>, string]>([
     () => ({ environment: { CONNECTORS_AWS_CREDENTIALS: 'AKIDONE=first=/+,AKIDTWO=second' } }),
     'first=/+',
   ],
-  ['the configuration file', () => ({ file: file(FILE) }), 'first=/+,x'],
+  ['the configuration file', () => ({ files: [file(FILE)] }), 'first=/+,x'],
 ])(
   'several credentials from %s are accepted, each only with its own secret',
   async (_where, given, firstSecret) => {

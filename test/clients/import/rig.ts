@@ -48,7 +48,7 @@ export async function polymq(
 export async function startedFrom(yaml: string): Promise<RunningBroker> {
   const { config } = await readConfig({
     flags: new Map(),
-    file: written({ 'polymq.yaml': yaml }),
+    files: [written({ 'polymq.yaml': yaml })],
     environment: { ...loopbackEnvironment(''), STORE_ENGINE: 'memory' },
     all: false,
   });

@@ -21,7 +21,7 @@ async function start(folder: string, url: string): Promise<RunningBroker> {
     file,
     `connectors:\n  aws:\n    topics:\n      - { name: news, subscriptions: [{ url: '${url}', attributes: ${attributes} }] }\n`,
   );
-  const { config } = await readConfig({ flags: new Map(), file, environment: {}, all: false });
+  const { config } = await readConfig({ flags: new Map(), files: [file], environment: {}, all: false });
   const { topics } = config.connectors.aws;
   return startServer({
     connectors: ['aws'],

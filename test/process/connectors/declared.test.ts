@@ -40,7 +40,7 @@ function folder(): string {
 async function start(store: string, yaml: string): Promise<RunningBroker> {
   const file = join(folder(), 'polymq.yaml');
   writeFileSync(file, yaml);
-  const { config } = await readConfig({ flags: new Map(), file, environment: {}, all: false });
+  const { config } = await readConfig({ flags: new Map(), files: [file], environment: {}, all: false });
   const { aws, amqp, pubSub } = config.connectors;
   const server = await startServer({
     connectors: ['aws', 'amqp', 'gcp'],
@@ -198,7 +198,7 @@ describe('queues and topics of the configuration file', () => {
       file,
       'connectors:\n  aws:\n    queues:\n      - nam: a\n    topics:\n      - name: t\n        subscriptions: [{}]\n',
     );
-    const read = readConfig({ flags: new Map(), file, environment: {}, all: false });
+    const read = readConfig({ flags: new Map(), files: [file], environment: {}, all: false });
     await expect(read).rejects.toThrow(/connectors\.aws\.queues\[0\]\.name \(.*polymq\.yaml:4\): /);
     await expect(read).rejects.toThrow(
       /connectors\.aws\.topics\[0\]\.subscriptions\[0\] \(.*polymq\.yaml:7\): needs either queue or url/,

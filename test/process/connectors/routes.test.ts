@@ -392,7 +392,7 @@ describe('routes', () => {
   - { from: kafka.orders, to: sns.orders, filter: { attributes: { region: eu } } }
 `,
     );
-    const { config } = await readConfig({ flags: new Map(), environment: {}, file });
+    const { config } = await readConfig({ flags: new Map(), environment: {}, files: [file] });
     const running = await startBroker({ ROUTES: JSON.stringify(config.routes) });
     expect(await new AdminApi(running).names('kind=route')).toEqual([
       'kafka.orders-to-sns.orders',

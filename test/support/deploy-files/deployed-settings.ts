@@ -34,7 +34,8 @@ export async function deployedConfig(
     ...OTHER_VARIABLES,
   ]);
   expect(Object.keys(variables).filter((name) => !known.has(name))).toEqual([]);
-  return (await readConfig({ flags: new Map(), environment: variables, file, all })).config;
+  return (await readConfig({ flags: new Map(), environment: { ...variables, POLYMQ_CONFIG: file }, all }))
+    .config;
 }
 
 /** The ports that a broker with this configuration opens, in ascending order. */

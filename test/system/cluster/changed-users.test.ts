@@ -40,7 +40,7 @@ describe.skipIf(natsMissing !== undefined || process.platform === 'win32')(
       const file = join(folder.path, pod, 'polymq.yaml');
       const cluster = { STORE_ENGINE: 'nats', NATS_URL: nats.url, NATS_REPLICAS: '1', NATS_PARTITIONS: '2' };
       const environment = { ...cluster, POLYMQ_HOST: '127.0.0.1', API_PORT: '0', SECURITY_AUTO_RELOAD: '1' };
-      const read = () => readConfig({ flags: new Map(), file, environment, all: false });
+      const read = () => readConfig({ flags: new Map(), files: [file], environment, all: false });
       const configWatch = await ConfigWatch.open({ paths: [file], read });
       const parts = { config: configWatch.loaded.config, clock: new SystemClock(), ids: new SystemIds() };
       return async () => {

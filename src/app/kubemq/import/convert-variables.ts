@@ -118,7 +118,7 @@ function problemOf({ name, text }: Variable): string | undefined {
 
 /** KubeMQ writes all of its settings to its file, so those that are empty or off get no note. */
 function leftOutOf(variables: readonly Variable[], config: Config): readonly LeftOut[] {
-  const found = unsupportedVariables(environmentOf(variables), config, undefined);
+  const found = unsupportedVariables(environmentOf(variables), config, []);
   const unsupported = new Map(found.map((one) => [one.name, one]));
   return variables.flatMap(({ name, path, text }) => {
     const place = path.join('.');

@@ -58,7 +58,7 @@ connectors:
         flags: new Map(),
         environment: {},
         all: false,
-        file: written(out),
+        files: [written(out)],
       });
       expect(config).toMatchObject({
         api: { port: 8181 },
