@@ -207,6 +207,14 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
     },
   ],
   // A connection can affect every queue of its virtual host, so other nodes serve it only once they know them all. See ADR-0086.
+  declared: {
+    keys: [
+      'connectors.amqp.inlineDefinitions',
+      'connectors.amqp.exchanges',
+      'connectors.amqp.queues',
+      'connectors.amqp.bindings',
+    ],
+  },
   runsOn: 'shared',
   code: {
     unrecordedKinds: 'amqp.',

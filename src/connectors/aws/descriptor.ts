@@ -241,6 +241,16 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       },
     },
   ],
+  declared: {
+    keys: [
+      'connectors.aws.queues',
+      'connectors.aws.topics',
+      'connectors.aws.buses',
+      'connectors.aws.apiDestinations',
+      'connectors.aws.scheduleGroups',
+      'connectors.aws.schedules',
+    ],
+  },
   runsOn: 'every-node',
   code: {
     unrecordedKinds: 'aws.',

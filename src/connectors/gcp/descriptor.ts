@@ -116,6 +116,14 @@ export const gcpDescriptor: ConnectorDescriptor<typeof settings> = {
       ownedWith: 'always',
     },
   ],
+  declared: {
+    keys: [
+      'connectors.pubSub.schemas',
+      'connectors.pubSub.topics',
+      'connectors.pubSub.subscriptions',
+      'connectors.pubSub.projects',
+    ],
+  },
   runsOn: 'every-node',
   code: {
     unrecordedKinds: 'gcp.',

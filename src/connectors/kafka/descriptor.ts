@@ -153,6 +153,15 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       ],
     },
   ],
+  declared: {
+    keys: [
+      'connectors.kafka.acls',
+      'connectors.kafka.quotas',
+      'connectors.kafka.topics',
+      'connectors.kafka.groups',
+      'connectors.kafka.subjects',
+    ],
+  },
   runsOn: 'every-node',
   code: {
     hasDeclarations: ({ connectors: { kafka } }) =>

@@ -10,6 +10,7 @@ import type { ChannelPrefix, PrefixFinder } from './channel-prefixes.ts';
 import type { Address } from './connector.ts';
 import type { Environment } from '../../input/files/variables.ts';
 import type { ForeignReader } from './foreign-settings.ts';
+import type { DeclaredLists } from './declared/declared-kinds.ts';
 import type { HostedProtocol } from './hosting/protocol.ts';
 import type { ImportSupport } from './importer.ts';
 import type { ClientExample, ProtocolDescription } from './presentation.ts';
@@ -125,10 +126,24 @@ export interface ConnectorDescriptor<
   /** Reads the variables of the product that the connector replaces, for `dev`. It is loaded only if a variable has the prefix, or one of them. */
   readonly foreignVariables?: { readonly prefix: string | readonly string[]; load(): Promise<ForeignReader> };
   readonly importer?: ImportSupport;
+  readonly declared: DeclaringSettings<Settings>;
   /** The files or folders that it reads only at its start, each with the key of the setting that names it. A change needs a restart. */
   readonly filesReadAtStart?: (
     settings: Settings,
   ) => readonly { readonly key: string; readonly path: string }[];
+}
+
+/** The settings that declare a connector's resources. Files are read where the configuration is, which for `polymq apply` is not on the broker. */
+interface DeclaringSettings<Settings> {
+  /** The keys of the lists that `DeclaredResources.wanted` reads. */
+  readonly keys: readonly string[];
+  /** Returns the lists with the contents of the files that their entries name, in place of those names. Rejects with the place and the reason. */
+  readonly withContents?: (lists: DeclaredLists) => Promise<DeclaredLists>;
+  /** Reads the files that other settings name, and that declare resources by themselves. Rejects with the setting and the reason. */
+  readonly readFiles?: (
+    settings: Settings,
+    log: Pick<Log, 'warn'>,
+  ) => Promise<readonly { readonly path: string; readonly lists: DeclaredLists }[]>;
 }
 
 /** How a connector's clients log in. */

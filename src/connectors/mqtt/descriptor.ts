@@ -139,6 +139,9 @@ export const mqttDescriptor: ConnectorDescriptor<typeof settings> = {
       ownedWith: { registryKind: QUEUE_KIND, keyOf: (name) => name },
     },
   ],
+  declared: {
+    keys: ['connectors.mqtt.sharedSubscriptions', 'connectors.mqtt.sessions', 'connectors.mqtt.retained'],
+  },
   runsOn: 'controller',
   code: {
     hasDeclarations: ({ connectors: { mqtt } }) =>

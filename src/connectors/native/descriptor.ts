@@ -120,6 +120,7 @@ export const nativeDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   // Its clients name channels directly.
   channels: [],
+  declared: { keys: ['connectors.native.queues', 'connectors.native.logs'] },
   runsOn: 'every-node',
   code: {
     unrecordedKinds: 'native.',

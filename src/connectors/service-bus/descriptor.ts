@@ -128,6 +128,13 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
       quotaNamesOf: (channel) => [channel, keyOfChannel(channel), channel.replace(/\/subscriptions\/.*/, '')],
     },
   ],
+  declared: {
+    keys: [
+      'connectors.serviceBus.queues',
+      'connectors.serviceBus.topics',
+      'connectors.serviceBus.subscriptions',
+    ],
+  },
   runsOn: 'every-node',
   code: {
     hasDeclarations: ({ connectors: { serviceBus } }) =>

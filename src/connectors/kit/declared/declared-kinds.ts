@@ -47,6 +47,8 @@ export interface DeclaredKind<D extends Definition = Definition> {
   conform(actor: Actor, id: string, definition: D): Promise<unknown>;
   /** With `ifEmpty`, it rejects with `precondition` and changes nothing if a message in any state would be lost, even one that has just arrived. */
   remove(actor: Actor, id: string, ifEmpty: boolean): Promise<unknown>;
+  /** For a kind whose resources exclude or continue each other: the kind as it creates and changes them while all of this is applied. */
+  during?(edit: { readonly wanted: readonly D[]; readonly leaving: readonly string[] }): DeclaredKind<D>;
 }
 
 /** A resource as it is now. */
