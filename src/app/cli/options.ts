@@ -1,14 +1,18 @@
 import { InvalidArgumentError, Option, type Command, Help } from 'commander';
+import { textOfPath } from '../../input/files/problem.ts';
 import { didYouMean } from '../../input/files/suggest.ts';
 import { ConfigError, type Loaded } from '../../ops/config/load.ts';
-import { textOfDefault, type Setting } from '../../ops/config/setting.ts';
+import type { NamedValue } from '../../ops/config/rival-names.ts';
+import { isList, textOfDefault, type Setting } from '../../ops/config/setting.ts';
 import { privateDefaults } from '../dev/private-broker.ts';
 import { ignoredDevVariables } from '../profile.ts';
 import { misspeltVariables, readConfig, type LoadedConfig } from '../read-config.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import { configPaths } from '../sources/config-files.ts';
+import { joinLists } from '../sources/joined-lists.ts';
 import { addImportOptions, importRequestOf, repeated } from './broker/import-options.ts';
 import { CommandFailure, EXIT, type Terminal } from './terminal/output.ts';
+import { accumulating, commaList } from './repeated-flags.ts';
 
 /** Gives a command `--config`, `--all`, `--only`, `--strict`, `--import` and one flag for every setting. */
 export function addSettings(command: Command): Command {
@@ -20,7 +24,7 @@ export function addSettings(command: Command): Command {
   command.option('--all', 'enable every connector that is not explicitly disabled');
   command.addOption(
     new Option('--only <protocols>', 'serve only these protocols, separated by commas')
-      .argParser(protocolWords)
+      .argParser(accumulating(protocolWords))
       .conflicts('all'),
   );
   command.option('--strict', 'refuse what the real service would refuse (environment: STRICT_ENABLE)');
@@ -45,7 +49,6 @@ export function standardPortsOption(): Option {
   );
 }
 
-/** The flag may be repeated. */
 function protocolWords(value: string, earlier: readonly string[] | undefined): readonly string[] {
   const words = value.split(/[\s,]+/).filter((word) => word !== '');
   if (words.length === 0) throw new InvalidArgumentError('Name at least one protocol.');
@@ -62,6 +65,8 @@ function optionOf(setting: Setting, ownDefault?: unknown): Option {
   );
   // A flag that stands alone means yes.
   if (setting.kind === 'boolean') option.preset('true');
+  if (isList(setting)) option.argParser(repeated);
+  else if (setting.isCommaList) option.argParser(commaList);
   option.helpGroup(`${setting.path.length === 1 ? 'general' : setting.path.slice(0, -1).join('.')}:`);
   return option;
 }
@@ -109,7 +114,8 @@ export async function configOf(
   const options = new Map(command.options.map((option) => [option.long, option]));
   for (const setting of SETTINGS) {
     const value = given[options.get(setting.flag)?.attributeName() ?? ''];
-    if (value !== undefined) flags.set(setting.key, value);
+    if (value === undefined) continue;
+    flags.set(setting.key, isList(setting) ? joinUses(setting, value as string[]) : value);
   }
   const variables = isPrivate ? {} : terminal.environment;
   try {
@@ -133,6 +139,18 @@ export async function configOf(
     const warnings = variableWarnings(variables).map(({ message }) => `warning: ${message}`);
     throw new CommandFailure(EXIT.usage, [...error.problems, ...warnings]);
   }
+}
+
+/** The value of a list's flag, with the entries of all its uses. Throws CommandFailure if two of them contradict each other. */
+function joinUses(setting: Setting, values: readonly string[]): unknown {
+  const uses = values.map((value, at): NamedValue => ({
+    value,
+    nameOf: (path = []) => `${setting.flag}${textOfPath(path)} (use ${at + 1})`,
+  }));
+  const joined = joinLists(setting, uses);
+  const lines = joined?.problems?.map(({ path, text }) => `${joined.nameOf(path)}: ${text}`) ?? [];
+  if (lines.length > 0) throw new CommandFailure(EXIT.usage, lines);
+  return joined?.value;
 }
 
 /** Makes `--help` show only the settings with these keys, and adds `--help-all`. Completion and suggestions still know every flag. */

@@ -1,6 +1,7 @@
 import { Command, CommanderError } from 'commander';
 import { VERSION } from '../version.ts';
 import { CommandFailure, escaping, EXIT, synced, written, type Terminal } from './terminal/output.ts';
+import { refuseReplacedValues } from './repeated-flags.ts';
 
 type Define = (
   program: Command,
@@ -68,7 +69,7 @@ function modulesFor([first = '']: readonly string[]): readonly CommandModule[] {
 }
 
 /** The program with the commands that a command line needs. */
-async function programFor(argv: readonly string[], terminal: Terminal): Promise<Command> {
+export async function programFor(argv: readonly string[], terminal: Terminal): Promise<Command> {
   const program = new Command('polymq')
     .version(VERSION, '-v, --version')
     .exitOverride()
@@ -78,6 +79,7 @@ async function programFor(argv: readonly string[], terminal: Terminal): Promise<
   for (const { load } of modules) (await load())(program, terminal, (other) => programFor(other, terminal));
   if (modules === MODULES || argv.some((word) => HELP_WORDS.includes(word)))
     (await import('./protocol-help.ts')).addProtocolsToHelp(program);
+  refuseReplacedValues(program);
   return program;
 }
 

@@ -3,6 +3,7 @@ import { isOriginList } from '../../transport/browser-guard/origins.ts';
 import { writtenAs } from '../../input/files/form.ts';
 import {
   choiceSetting,
+  commaListSetting,
   setting,
   switchSetting,
   textSetting,
@@ -109,7 +110,8 @@ export const authenticationSettings = v.object({
     switchSetting('Require a login for `/metrics`, and the right to read `polymq.metrics`.'),
     true,
   ),
-  jwtAudience: textSetting(
+  jwtAudience: commaListSetting(
+    v.string(),
     '',
     'Refuse tokens whose `aud` claim lacks this value. Separate alternatives with commas.',
   ),

@@ -1,4 +1,5 @@
 import type * as v from 'valibot';
+import { formOf } from '../../input/files/form.ts';
 import { partsOf, type Part } from '../../input/schemas/parts.ts';
 import { readShape } from '../../input/schemas/read.ts';
 import type { DevVariable, SettingNotes } from '../../input/schemas/settings.ts';
@@ -27,6 +28,8 @@ export interface Setting {
   /** The flag, such as `--connectors-aws-account-id`. */
   readonly flag: string;
   readonly kind: SettingKind;
+  /** It is text of comma-separated items. */
+  readonly isCommaList: boolean;
   readonly choices: readonly string[];
   /** For the kind `pairs`: the field names that the two halves of `a=b` get in each list element. */
   readonly pairNames: readonly [string, string];
@@ -132,6 +135,7 @@ function settingOf(field: v.GenericSchema, path: Path, { also, mistaken, product
     flag: `--${words.toLowerCase().replaceAll('_', '-')}`,
     // Declarations are a list of objects, written as JSON in a variable or flag.
     kind: notes.declarations === true ? 'declarations' : kindOf(parts),
+    isCommaList: notes.declarations !== true && formOf(field) === 'comma-list',
     choices: choices.map(String),
     pairNames: pairNamesOf(parts),
     description: parts.findLast(({ type }) => type === 'description')?.description ?? '',

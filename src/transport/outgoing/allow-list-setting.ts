@@ -1,10 +1,10 @@
 import * as v from 'valibot';
-import { inDev, onLoopback, setting } from '../../input/schemas/settings.ts';
+import { inDev, onLoopback, commaListSetting } from '../../input/schemas/settings.ts';
 import { parseAllowList } from './allow-list.ts';
 
 /** The setting that lists the hosts that the broker may call. `what` completes "Hosts that" in its description. */
 export function allowListSetting(what: string, devDefault = 'loopback,private') {
-  const list = setting(
+  const list = commaListSetting(
     v.pipe(
       v.string(),
       v.check(

@@ -152,6 +152,7 @@ describe("the dev image's stand-ins for Kafka's commands", () => {
     ['--list --zookeeper zk:2181', "does not support the option '--zookeeper'"],
     ['--list', 'Give the broker as --bootstrap-server'],
     ['--list --bootstrap-server kafka', 'must have the form host:port'],
+    ['--create --topic a --topic b', '--topic is given twice'],
     ['--list --create', 'exactly one of'],
     ['--alter --topic a --partitions 2 --config a=b', 'only with --create'],
   ])('refuse `kafka-topics %s`', async (args, text) => {

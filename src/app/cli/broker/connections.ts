@@ -7,6 +7,7 @@ import { fieldsOf, responses } from '../client/response-fields.ts';
 import { Warnings, warningsField } from './warnings.ts';
 import { loadOf } from '../traces/receiver-text.ts';
 import { oneLine } from '../../../base/terminal-text.ts';
+import { commaList } from '../repeated-flags.ts';
 
 const connection = v.looseObject(
   fieldsOf(
@@ -44,7 +45,7 @@ export function connectionsCommand(program: Command, terminal: Terminal): void {
     .description(
       'list connections, optionally only those whose peer, user, name, library or queues contain [search]',
     )
-    .option('--protocol <protocols>', 'only these protocols, separated by commas')
+    .option('--protocol <protocols>', 'only these protocols, separated by commas', commaList)
     .option('--id <id>', 'only the connection with this id, as a trace names it')
     .option('--offset <count>', 'skip this many connections', '0')
     .option('--json', 'print one JSON object per line')

@@ -4,6 +4,7 @@ import { readShape } from '../../../input/schemas/read.ts';
 import { httpUrl } from '../../../input/schemas/shapes.ts';
 import type { ImportRequest } from '../../import/imports.ts';
 import { CommandFailure, EXIT } from '../terminal/output.ts';
+import { accumulating } from '../repeated-flags.ts';
 
 interface Flags {
   readonly import?: readonly string[];
@@ -13,9 +14,9 @@ interface Flags {
 }
 
 /** Collects the values of a flag that may be repeated. */
-export function repeated(value: string, earlier: readonly string[] = []): readonly string[] {
-  return [...earlier, value];
-}
+export const repeated = accumulating(
+  (value: string, earlier: readonly string[] | undefined): readonly string[] => [...(earlier ?? []), value],
+);
 
 /** Gives a command the flags that say how files of other tools are read. */
 export function addImportOptions(command: Command): Command {

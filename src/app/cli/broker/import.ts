@@ -9,6 +9,7 @@ import { KNOWN_FORMATS } from '../../import/inputs.ts';
 import type { ChartValues } from '../../import/chart-values.ts';
 import { addImportOptions, importRequestOf } from './import-options.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { commaList } from '../repeated-flags.ts';
 
 const CHART_HEAD = "# Values for Polymq's Helm chart. See docs/kubernetes.md.\n";
 
@@ -19,6 +20,7 @@ export function importCommand(program: Command, terminal: Terminal): void {
     .option(
       '--strict-points <names>',
       'with import-skipped, fail if a messaging resource or a setting is skipped (environment: STRICT_POINTS)',
+      commaList,
     );
   addImportOptions(command).action(
     async (files: readonly string[], flags: { readonly strictPoints?: string }) => {

@@ -1,7 +1,8 @@
 import { resolve } from 'node:path';
 import { InvalidArgumentError, type Command } from 'commander';
-import type { Terminal } from '../terminal/output.ts';
-import { parseHost, parseHosts } from './hosts.ts';
+import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { parseHost, parseHosts, REPLICAS } from './hosts.ts';
+import { accumulating } from '../repeated-flags.ts';
 
 const STORAGE_DEFAULT = '10GiB';
 const STORAGE_BYTES_MIN = 64 * 1024 ** 2;
@@ -22,7 +23,7 @@ export function clusterInitCommand(program: Command, terminal: Terminal): void {
     .requiredOption(
       '--hosts <list>',
       'the names or IP addresses of all hosts, separated by commas',
-      parseHosts,
+      accumulating(parseHosts),
     )
     .option(
       '--storage <size>',
@@ -31,6 +32,10 @@ export function clusterInitCommand(program: Command, terminal: Terminal): void {
     )
     .option('--add', 'add the hosts that have no folder yet to the cluster in this folder')
     .action(async (folder: string, { hosts, storage, add = false }: Options) => {
+      if (hosts.length < REPLICAS)
+        throw new CommandFailure(EXIT.usage, [
+          `--hosts: Give at least ${REPLICAS} hosts, separated by commas. A smaller cluster cannot survive the loss of one.`,
+        ]);
       const { addHosts, initCluster } = await import('./init.ts');
       const request = { folder: resolve(folder), hosts, terminal };
       if (add) await addHosts(request, storage);

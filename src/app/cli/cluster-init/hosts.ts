@@ -7,14 +7,10 @@ export const REPLICAS = 3;
 const HOSTS_MAX = 15;
 
 /** Reads `--hosts`. Each host gets one spelling, because it names a folder and a NATS server. */
-export function parseHosts(list: string): readonly string[] {
-  const hosts = list.split(',').map((host) => parseHost(host.trim()));
+export function parseHosts(list: string, earlier: readonly string[] = []): readonly string[] {
+  const hosts = [...earlier, ...list.split(',').map((host) => parseHost(host.trim()))];
   const repeated = hosts.find((host, index) => hosts.indexOf(host) !== index);
   if (repeated !== undefined) throw new InvalidArgumentError(`${repeated} is listed twice.`);
-  if (hosts.length < REPLICAS)
-    throw new InvalidArgumentError(
-      `Give at least ${REPLICAS} hosts, separated by commas. A smaller cluster cannot survive the loss of one.`,
-    );
   if (hosts.length > HOSTS_MAX) throw new InvalidArgumentError(`Give at most ${HOSTS_MAX} hosts.`);
   const local = hosts.find(isLoopback);
   if (local !== undefined && !hosts.every((host) => isLoopback(host) && isIP(host) !== 0))

@@ -4,6 +4,7 @@ import { reasonOf } from '../../../base/file-error.ts';
 import { ContentError } from '../../../input/files/problem.ts';
 import { linesOf } from '../terminal/input-lines.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
+import { accumulating } from '../repeated-flags.ts';
 
 export interface SendOptions {
   readonly to: 'queue' | 'log' | 'events' | 'exchange';
@@ -34,14 +35,13 @@ export interface Outgoing {
 }
 
 /** Collects the values of a repeatable `name=value` option. */
-export function pairs(
-  text: string,
-  before: Readonly<Record<string, string>> | undefined,
-): Record<string, string> {
-  const at = text.indexOf('=');
-  if (at < 1) throw new InvalidArgumentError('It must be name=value.');
-  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
-}
+export const pairs = accumulating(
+  (text: string, before: Readonly<Record<string, string>> | undefined): Record<string, string> => {
+    const at = text.indexOf('=');
+    if (at < 1) throw new InvalidArgumentError('It must be name=value.');
+    return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
+  },
+);
 
 export async function* bodies(
   terminal: Terminal,

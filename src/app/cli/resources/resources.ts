@@ -25,6 +25,7 @@ import { ContentError } from '../../../input/files/problem.ts';
 import { FileError, readTextFile } from '../../../input/files/read-file.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { repeated } from '../broker/import-options.ts';
+import { commaList } from '../repeated-flags.ts';
 
 /** Most resources that are compared with a name that is given in place of an id. */
 const CANDIDATES_MAX = 1000;
@@ -63,8 +64,8 @@ function readingCommands(define: Define, terminal: Terminal): void {
   );
 
   const list = define('list [search]', 'list resources, optionally only those whose names contain [search]')
-    .option('--kind <kinds>', 'only these kinds, separated by commas')
-    .option('--protocol <protocols>', 'only these protocols, separated by commas')
+    .option('--kind <kinds>', 'only these kinds, separated by commas', commaList)
+    .option('--protocol <protocols>', 'only these protocols, separated by commas', commaList)
     .addOption(
       new Option('--sort <key>', 'sort by name, or by a figure, largest first')
         .choices(SORT_KEYS)

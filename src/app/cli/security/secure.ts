@@ -12,6 +12,7 @@ import {
   LOCAL_NAMES,
   quoteForShell,
 } from './secured-setup.ts';
+import { accumulating } from '../repeated-flags.ts';
 
 const HOSTS_MAX = 100;
 
@@ -29,7 +30,7 @@ export function secureCommand(program: Command, terminal: Terminal): void {
     .option(
       '--host <name>',
       'a name or IP address by which clients reach the broker; repeatable, and they are told the first that is not loopback',
-      addHost,
+      accumulating(addHost),
     )
     .option(
       '--renew',

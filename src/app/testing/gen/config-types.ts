@@ -177,7 +177,7 @@ export interface TestBrokerConfig {
             }[]
           | undefined;
         readonly metrics?: boolean | undefined;
-        readonly jwtAudience?: string | undefined;
+        readonly jwtAudience?: string | readonly string[] | undefined;
         readonly jwtIssuer?: string | undefined;
         readonly oidc?:
           | {
@@ -350,7 +350,7 @@ export interface TestBrokerConfig {
                     readonly secretAccessKey?: string | undefined;
                   }[]
                 | undefined;
-              readonly webhookAllow?: string | undefined;
+              readonly webhookAllow?: string | readonly string[] | undefined;
               readonly webhookWarning?: boolean | undefined;
               readonly signQueueDeliveries?: boolean | undefined;
               readonly captureDeliveries?: boolean | undefined;
@@ -640,7 +640,7 @@ export interface TestBrokerConfig {
               readonly maxOutstandingMessages?: number | undefined;
               readonly maxInflightPerSubscription?: number | undefined;
               readonly maxConcurrentPolls?: number | undefined;
-              readonly pushAllow?: string | undefined;
+              readonly pushAllow?: string | readonly string[] | undefined;
               readonly pushAllowHttp?: boolean | undefined;
               readonly pushFormat?: 'pubsub' | 'cloudevents' | undefined;
               readonly acceptExports?: boolean | undefined;
@@ -988,7 +988,7 @@ export interface TestBrokerConfig {
               readonly definitionsFile?: string | undefined;
               readonly definitions?: string | undefined;
               readonly guestLoopbackOnly?: boolean | undefined;
-              readonly shovelAllow?: string | undefined;
+              readonly shovelAllow?: string | readonly string[] | undefined;
               readonly spreadVhosts?: string | readonly string[] | undefined;
               readonly webSocketEnable?: boolean | undefined;
               readonly webSocketPort?: number | undefined;

@@ -1,8 +1,7 @@
-import { parseArgs } from 'node:util';
 import { aclsOf, ANY_ACL, CLUSTER, namesOf, operationNamed, type ShownAcl } from '../access/acl.ts';
 import type { AclDefinition, Operation, ResourceType } from '../access/config.ts';
 import type { ToolClient } from './client.ts';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, parseOptions, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,
@@ -26,7 +25,7 @@ const OPTIONS = {
   force: FLAG,
 } as const;
 
-type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+type Options = ReturnType<typeof parseOptions<{ options: typeof OPTIONS }>>['values'];
 type Resource = Pick<AclDefinition, 'resourceType' | 'resourceName' | 'patternType'>;
 
 /** The operations that `--producer` and `--consumer` stand for. */
@@ -40,7 +39,7 @@ const ROLES: Readonly<Record<'producer' | 'consumer', Partial<Record<ResourceTyp
 export async function kafkaAcls(args: string[], { connect, print }: ToolContext): Promise<void> {
   // Scripts often name the cluster after --cluster, and Kafka's tool ignores that.
   const known = args.filter((word, i) => word !== CLUSTER.name || args[i - 1] !== '--cluster');
-  const options = parseArgs({ args: known, options: OPTIONS }).values;
+  const options = parseOptions({ args: known, options: OPTIONS }).values;
   const action = actionOf(options, ['add', 'remove', 'list']);
   const resources = resourcesOf(options);
   if (action === 'list') return list(await connect(options), resources, options.principal, print);

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { parseArgs } from 'node:util';
 import { SCRAM_ITERATIONS } from '../../kit/access/secrets.ts';
 import type { ToolClient } from './client.ts';
 import { SALT_BYTES, saltedPasswordOf, SCRAM_HASHES } from './login.ts';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, parseOptions, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,
@@ -46,7 +45,7 @@ type Print = ToolContext['print'];
 
 /** The common uses of `kafka-configs`: the settings of topics and groups, SCRAM users, and quotas. */
 export async function kafkaConfigs(args: string[], { connect, print }: ToolContext): Promise<void> {
-  const { values: options, tokens } = parseArgs({ args, options: OPTIONS, tokens: true });
+  const { values: options, tokens } = parseOptions({ args, options: OPTIONS, tokens: true });
   const action = actionOf(options, ['alter', 'describe']);
   const entities = entitiesOf(tokens.flatMap((token) => (token.kind === 'option' ? token : [])));
   const changes: Changes = [

@@ -1,4 +1,5 @@
 /** What the stand-ins for Kafka's commands share. */
+import { parseArgs, type ParseArgsConfig } from 'node:util';
 import { errorName } from '../wire/errors.ts';
 import type { ToolClient } from './client.ts';
 
@@ -13,6 +14,20 @@ export interface ToolContext {
     waitMs?: number,
   ) => Promise<ToolClient>;
   readonly print: (line: string) => void;
+}
+
+/** Like `parseArgs`, which keeps only the last value of an option. Kafka's tools refuse a second value, and so does this function. */
+export function parseOptions<Config extends ParseArgsConfig>(
+  config: Config,
+): ReturnType<typeof parseArgs<Config>> {
+  const { args = [], options = {}, allowPositionals = false } = config;
+  const given = new Map<string, string | undefined>();
+  for (const token of parseArgs({ args, options, allowPositionals, tokens: true }).tokens) {
+    if (token.kind !== 'option' || options[token.name]?.multiple === true) continue;
+    if (given.getOrInsert(token.name, token.value) !== token.value)
+      throw new Error(`--${token.name} is given twice with different values. Keep one of them`);
+  }
+  return parseArgs(config);
 }
 
 export function actionOf<Action extends string>(

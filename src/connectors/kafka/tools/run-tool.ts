@@ -1,12 +1,11 @@
 // Small stand-ins for the Kafka commands that compose files run in health checks and init containers. Only the dev image has them.
 import { basename } from 'node:path';
-import { parseArgs } from 'node:util';
 import { APIS } from '../wire/codec.ts';
 import { kafkaAcls } from './acls.ts';
 import { ToolClient } from './client.ts';
 import { kafkaConfigs } from './configs.ts';
 import { logIn, readLogin } from './login.ts';
-import { CONNECTION, type ToolContext } from './options.ts';
+import { CONNECTION, parseOptions, type ToolContext } from './options.ts';
 import { kafkaTopics } from './topics.ts';
 
 /** How long a command waits for the broker and its answers, as in Kafka's tools. */
@@ -18,7 +17,7 @@ const TOOLS: Readonly<Record<string, (args: string[], context: ToolContext) => P
   'kafka-configs': kafkaConfigs,
 
   async 'kafka-broker-api-versions'(args, { connect, print }) {
-    const client = await connect(parseArgs({ args, options: CONNECTION }).values);
+    const client = await connect(parseOptions({ args, options: CONNECTION }).values);
     const { apiKeys } = await client.call('ApiVersions', 0, {});
     const lines = apiKeys.map(({ apiKey, minVersion, maxVersion }) => {
       const name = Object.values(APIS).find(({ key }) => key === apiKey)?.name ?? 'UNKNOWN';
@@ -29,7 +28,7 @@ const TOOLS: Readonly<Record<string, (args: string[], context: ToolContext) => P
   },
 
   async 'kafka-cluster'(args, { connect, print }) {
-    const { values, positionals } = parseArgs({ args, options: CONNECTION, allowPositionals: true });
+    const { values, positionals } = parseOptions({ args, options: CONNECTION, allowPositionals: true });
     if (positionals.join(' ') !== 'cluster-id')
       throw new Error("Polymq's dev image supports only `cluster-id`");
     print(`Cluster ID: ${(await clusterOf(await connect(values))).clusterId ?? ''}`);
@@ -37,7 +36,7 @@ const TOOLS: Readonly<Record<string, (args: string[], context: ToolContext) => P
 
   /** Confluent's command for waiting. */
   async cub(args, { connect }) {
-    const { values, positionals } = parseArgs({ args, options: CONNECTION, allowPositionals: true });
+    const { values, positionals } = parseOptions({ args, options: CONNECTION, allowPositionals: true });
     const [, count, seconds] = /^kafka-ready (\d+) (\d{1,6})$/.exec(positionals.join(' ')) ?? [];
     if (count === undefined)
       throw new Error("Polymq's dev image supports only `kafka-ready -b HOST:PORT BROKERS SECONDS`");

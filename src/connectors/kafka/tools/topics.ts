@@ -1,8 +1,7 @@
-import { parseArgs } from 'node:util';
 import { ErrorCode } from '../wire/errors.ts';
 import type { ToolClient } from './client.ts';
 import { ownConfigs } from './configs.ts';
-import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, type ToolContext } from './options.ts';
+import { actionOf, check, CONNECTION, FLAG, TEXT, TEXTS, parseOptions, type ToolContext } from './options.ts';
 
 const OPTIONS = {
   ...CONNECTION,
@@ -22,11 +21,11 @@ const OPTIONS = {
 const ACTIONS = ['create', 'list', 'describe', 'alter', 'delete'] as const;
 const TIMEOUT_MS = 30_000;
 
-type Options = ReturnType<typeof parseArgs<{ options: typeof OPTIONS }>>['values'];
+type Options = ReturnType<typeof parseOptions<{ options: typeof OPTIONS }>>['values'];
 
 /** The common uses of `kafka-topics`. */
 export async function kafkaTopics(args: string[], { connect, print }: ToolContext): Promise<void> {
-  const options = parseArgs({ args, options: OPTIONS }).values;
+  const options = parseOptions({ args, options: OPTIONS }).values;
   const action = actionOf(options, ACTIONS);
   if (options.topic === undefined && action !== 'list' && action !== 'describe')
     throw new Error(`--${action} needs --topic`);

@@ -133,7 +133,13 @@ export async function setUpVhost(rabbit: RabbitMq, vhost: string, amqp: object =
   const openHere = () => openChannel(`amqp://${login}:${polymq.address('amqp').port}`, vhost);
   const source = `http://${login}:${rabbit.managementPort}`;
   const migrateStrictly = (...flags: string[]) =>
-    startCommand(['migrate', 'rabbitmq', source, '--api', urlOf(polymq, 'api'), ...flags]);
+    startCommand([
+      'migrate',
+      'rabbitmq',
+      source,
+      ...(flags.includes('--api') ? [] : ['--api', urlOf(polymq, 'api')]),
+      ...flags,
+    ]);
   return {
     polymq,
     openOld,
