@@ -41,6 +41,7 @@ export async function about<T>(path: string, read: () => T | Promise<T>): Promis
 export async function inputsOf(paths: readonly string[]): Promise<readonly Input[]> {
   const inputs: Input[] = [];
   const variableFiles = paths.filter((path) => VARIABLES_FILE.test(path));
+  const seen = new Set<string>();
   const roots = new Map<string, string[]>();
   for (const path of paths.filter((one) => !variableFiles.includes(one))) {
     const folder = isFolder(path) ? path : undefined;
@@ -48,11 +49,15 @@ export async function inputsOf(paths: readonly string[]): Promise<readonly Input
       folder === undefined
         ? [path].filter((one) => CONFIGURATION_FILE.test(one))
         : filesOf(folder, CONFIGURATION_FILE);
-    if (found.length === 0) {
-      for (const file of folder === undefined ? [path] : await about(path, () => filesIn(path)))
-        inputs.push(await about(file, () => read(file, path)));
-      continue;
+    const others =
+      folder === undefined ? [path].filter(() => found.length === 0) : await about(path, () => filesIn(path));
+    if (found.length + others.length === 0) throw new ConfigError([nothingToImport(path).inFile(path)]);
+    for (const file of others) {
+      // A file may be given by its name and through its folder.
+      if (!seen.has(resolve(file))) inputs.push(await about(file, () => read(file, path)));
+      seen.add(resolve(file));
     }
+    if (found.length === 0) continue;
     const key = resolve(folder ?? dirname(path));
     const files = roots.get(key) ?? [];
     if (!roots.has(key))
@@ -88,14 +93,18 @@ function isFolder(path: string): boolean {
   }
 }
 
+/** The files of a folder that the connectors import, apart from Terraform's. */
 async function filesIn(folder: string): Promise<readonly string[]> {
   const paths: string[] = [];
   for (const { importer } of DESCRIPTORS) paths.push(...((await importer?.filesIn?.(folder)) ?? []));
-  if (paths.length > 0) return paths;
+  return paths;
+}
+
+function nothingToImport(folder: string): ContentError {
   const inner = rootModulesBelow(folder);
   const hint =
     inner.length > 0
       ? `the folder of one root module: ${inner.join(', ')}`
       : `one of these: ${KNOWN_FORMATS}`;
-  throw new ContentError(`the folder has nothing to import. Give ${hint}`);
+  return new ContentError(`the folder has nothing to import. Give ${hint}`);
 }

@@ -286,7 +286,7 @@ export const awsDescriptor: ConnectorDescriptor<typeof settings> = {
       'a cdk.out folder',
       'a serverless.yml',
     ],
-    filesIn: async (folder) => (await import('./import/cdk-output.ts')).cdkTemplatesIn(folder),
+    filesIn: async (folder) => (await import('./import/folder.ts')).templatesIn(folder),
     load: async () => (await import('./import/index.ts')).importAwsFile,
     loadTerraform: async () => (await import('./import/terraform/index.ts')).terraform,
   },

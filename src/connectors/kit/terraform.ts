@@ -12,6 +12,8 @@ export interface TerraformBlock {
   required(name: string): string;
   /** Like `value`, but an unknown argument is listed as skipped and counts as absent. */
   optional(name: string): unknown;
+  /** Like `optional`, for JSON. If `jsonencode` got a map with unknown members, only those are skipped, and the rest is returned as a map. */
+  optionalMembers(name: string): unknown;
   /** The items of a map of texts, such as tags. An unknown item is listed as skipped. */
   texts(name: string): Readonly<Record<string, string>>;
   /** The nested blocks, with `dynamic` ones expanded. Throws NotKnown. */

@@ -150,6 +150,7 @@ export const serviceBusDescriptor: ConnectorDescriptor<typeof settings> = {
   importer: {
     formats: ["the Service Bus emulator's Config.json", 'an ARM template'],
     keyFields: { 'connectors.serviceBus.subscriptions': ['topic', 'name'] },
+    filesIn: async (folder) => (await import('./import/index.ts')).templatesIn(folder),
     load: async () => (await import('./import/index.ts')).importServiceBusFile,
     loadTerraform: async () => (await import('./import/terraform.ts')).terraform,
   },

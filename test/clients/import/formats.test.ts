@@ -154,7 +154,6 @@ describe('importing a template', () => {
     ]);
     expect(notes.map((note) => note.split(': skipped: ')[0])).toEqual([
       'Tickets.KmsMasterKeyId',
-      'Pager',
       'News.Subscription[1]',
       'Worker.Events.FromTickets',
       'Worker (AWS::Serverless::Function)',

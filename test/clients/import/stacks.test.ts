@@ -101,7 +101,7 @@ Resources:
         { name: 'B-Q', attributes: { DelaySeconds: 1 } },
       ]);
       expect(topics).toEqual([{ name: 'T', subscriptions: [{ queue: 'A-Q' }, { queue: 'B-Q' }] }]);
-      expect(notes).toContain('C: skipped: its condition Never is false');
+      expect(notes).not.toContain('C: skipped');
       expect(notes).toContain('D: skipped: its template is not a local file');
       expect(notes).toContain('E: skipped: its template includes itself');
     },

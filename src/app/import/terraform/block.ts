@@ -1,7 +1,7 @@
-import type { ExpansionBudget } from '../../../input/files/expansion.ts';
-import { NotKnown, notKnown } from '../../../connectors/kit/not-known.ts';
+import { checkNesting, type ExpansionBudget } from '../../../input/files/expansion.ts';
+import { NotKnown, notKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
 import type { TerraformBlock, TerraformResource } from '../../../connectors/kit/terraform.ts';
-import { parametersIn } from './unknowns.ts';
+import { parametersIn, UnknownJson } from './unknowns.ts';
 import {
   EvaluationError,
   isList,
@@ -9,6 +9,7 @@ import {
   listOf,
   mapOf,
   convertToString,
+  sortedEntries,
   toPlain,
   type Value,
 } from './values.ts';
@@ -87,6 +88,24 @@ class BlockReader implements TerraformBlock {
 
   optional(name: string): unknown {
     return this.attempt(name, () => this.value(name));
+  }
+
+  optionalMembers(name: string): unknown {
+    const { budget } = this.#reporting;
+    const knownPart = (path: string, value: Value, depth: number): unknown => {
+      checkNesting(depth);
+      if (!(value instanceof Map))
+        return this.attempt(path, () => this.#use(name, () => toPlain(value, budget)));
+      const members = sortedEntries(value).map(
+        ([key, one]) => [key, knownPart(`${path}.${key}`, one, depth + 1)] as const,
+      );
+      budget.spend(members.length);
+      return Object.fromEntries(members.filter(([, member]) => member !== undefined));
+    };
+    const given = orUnknown(() => this.#arguments.get(name));
+    if (!(given instanceof UnknownJson)) return this.optional(name);
+    this.#read.add(name);
+    return knownPart(name, given.members, 0);
   }
 
   texts(name: string): Record<string, string> {

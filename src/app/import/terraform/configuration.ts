@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { ExpansionBudget } from '../../../input/files/expansion.ts';
 import { FileError } from '../../../input/files/read-file.ts';
-import { NotKnown, orUnknown } from '../../../connectors/kit/not-known.ts';
+import { NotKnown, orElse, orUnknown } from '../../../connectors/kit/not-known.ts';
 import { noteMissingVariables, type Instance } from './block.ts';
 import { Evaluator, placeOf } from './evaluator.ts';
 import { CONFIGURATION_FILE, filesOf } from './file-names.ts';
@@ -23,6 +23,11 @@ export interface Root {
   readonly files: readonly string[];
   /** The `.tfvars` files that the user has given. */
   readonly variableFiles: readonly string[];
+}
+
+/** Whether the block's `count` or `for_each` is known to give no instance. */
+function isSwitchedOff(module: Module, address: string, block: Block): boolean {
+  return orElse(() => module.instances(address, block))?.length === 0;
 }
 
 /** The resources of a root module and of the modules that it calls. */
@@ -62,9 +67,9 @@ export class Configuration implements Resources {
     const others = [...this.#byType].filter(([type]) => !providers.imports(type));
     noteOthers(
       others.flatMap(([type, blocks]) =>
-        blocks.map(
-          ([{ prefix }, address, block]) => [type, `${placeOf(block)}: `, prefix + address] as const,
-        ),
+        blocks
+          .filter((one) => !providers.isRelated(type) || !isSwitchedOff(...one))
+          .map(([{ prefix }, address, block]) => [type, `${placeOf(block)}: `, prefix + address] as const),
       ),
       providers,
       this,
@@ -103,7 +108,11 @@ export class Configuration implements Resources {
       const unused = [...block.attributes.keys()].filter(
         (name) => used?.has(name) === false && !CALL_META.test(name),
       );
-      if (unused.length > 0)
+      const createsNothing = (child: Module): boolean =>
+        [...child.source.blocks].every(
+          ([inner, one]) => one.type !== 'resource' || isSwitchedOff(child, inner, one),
+        );
+      if (unused.length > 0 && !children.every(createsNothing))
         this.note(
           `${placeOf(block)}: ${module.prefix}${address} (${unused.join(', ')}): skipped: Polymq's stand-in for this module does not read these arguments`,
         );

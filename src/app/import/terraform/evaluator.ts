@@ -8,7 +8,7 @@ import { SPLAT_ITEM, type Expression, type ForExpression } from './syntax/expres
 import type { Attribute, Position } from './syntax/outline.ts';
 import type { ParseSource } from './syntax/parser-thread.ts';
 import { Syntax } from './syntax/syntax.ts';
-import { alsoNeeding, isDeployed } from './unknowns.ts';
+import { alsoNeeding, isDeployed, UnknownJson } from './unknowns.ts';
 import {
   Deferred,
   entriesOf,
@@ -198,9 +198,11 @@ export class Evaluator {
         callFunction(name, expands ? [...values.slice(0, -1), ...listOf(values.at(-1))] : values, this),
       );
       // The deployed value that `lookup` returns asks for a part of its first argument, instead of the whole.
-      return result instanceof NotKnown && name !== 'lookup'
-        ? alsoNeeding(result, values, this.budget)
-        : result;
+      if (!(result instanceof NotKnown) || name === 'lookup') return result;
+      const unknown = alsoNeeding(result, values, this.budget);
+      return name === 'jsonencode' && values[0] instanceof Map
+        ? new UnknownJson(unknown, values[0])
+        : unknown;
     } finally {
       this.#isEncoding = wasEncoding;
     }

@@ -23,6 +23,11 @@ export class Providers {
     return this.#types.has(type);
   }
 
+  /** Whether a type that is not imported sends or routes messages. */
+  isRelated(type: string): boolean {
+    return this.mappings.some(({ related }) => related.test(type));
+  }
+
   computedNames(type: string): string[] {
     return [...(this.#computed.get(type)?.keys() ?? [])];
   }
@@ -50,7 +55,7 @@ export interface Resources extends Reporting {
 /** Lists the resources that no connector imports: one line for each type that concerns messaging, and one for all the others. */
 export function noteOthers(
   others: Iterable<readonly [type: string, prefix: string, address: string]>,
-  { mappings }: Providers,
+  providers: Providers,
   reporting: Reporting,
 ): void {
   const byType = new Map<string, { prefix: string; addresses: Set<string> }>();
@@ -59,7 +64,7 @@ export function noteOthers(
     group.addresses.add(address.replace(/\[("[^"]*"|\d+)\]/g, ''));
   }
   const unrelated = [...byType].flatMap(([type, { prefix, addresses }]) => {
-    if (!mappings.some(({ related }) => related.test(type))) return Array.from(addresses, () => type);
+    if (!providers.isRelated(type)) return Array.from(addresses, () => type);
     reporting.note(`${prefix}${[...addresses].join(', ')}: skipped: Polymq does not import this type`);
     return [];
   });

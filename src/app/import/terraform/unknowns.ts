@@ -1,7 +1,7 @@
 import type { ExpansionBudget } from '../../../input/files/expansion.ts';
 import { parameterFlag } from '../../../connectors/kit/import-notes.ts';
 import { NotKnown } from '../../../connectors/kit/not-known.ts';
-import type { Value } from './values.ts';
+import type { Value, ValueMap } from './values.ts';
 
 /** One unknown value names no more, so that joining them stays cheap. */
 const PARAMETERS_MAX = 200;
@@ -13,6 +13,16 @@ class Deployed extends NotKnown {
   constructor(reference: string, problem: string, given: ReadonlyMap<string, string>) {
     super(`${reference} ${problem}. Give it with ${parameterFlag(reference)}`, [reference]);
     this.at = (key) => deployedValue(reference + stepTo(key), problem, given);
+  }
+}
+
+/** What `jsonencode` returns for a map with an unknown member. A value that is computed from it is plainly unknown. */
+export class UnknownJson extends NotKnown {
+  readonly members: ValueMap;
+
+  constructor({ message, parameters }: NotKnown, members: ValueMap) {
+    super(message, parameters);
+    this.members = members;
   }
 }
 
@@ -49,5 +59,6 @@ export function parametersIn(values: readonly Value[], budget: ExpansionBudget):
 /** `unknown` with the missing parameters of `others` too, so that the user is asked for all of them at once. */
 export function alsoNeeding(unknown: NotKnown, others: readonly Value[], budget: ExpansionBudget): NotKnown {
   const parameters = parametersIn([unknown, ...others], budget);
-  return parameters.length > unknown.parameters.length ? new NotKnown(unknown.message, parameters) : unknown;
+  const isSame = parameters.length <= unknown.parameters.length && !(unknown instanceof UnknownJson);
+  return isSame ? unknown : new NotKnown(unknown.message, parameters);
 }

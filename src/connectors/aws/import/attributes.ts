@@ -1,9 +1,10 @@
 import { keepingNumbers, stringifyExactJson } from '../../../base/exact-json.ts';
 import { tryParseJson } from '../../../base/json.ts';
 import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
-import type { Table } from '../../../input/schemas/read.ts';
+import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { QUEUE_ATTRIBUTES_BY_NAME } from '../config/queue-attribute-table.ts';
 import { AwsError } from '../wire/error.ts';
+import { fieldsOfPolicy, policyOfFields, type Field } from './delivery-policy.ts';
 
 /** The SNS attributes that are neither text nor a policy, apart from those that SQS has too. */
 const SNS_TYPES: ReadonlyMap<string, 'boolean' | 'number'> = new Map([
@@ -11,6 +12,9 @@ const SNS_TYPES: ReadonlyMap<string, 'boolean' | 'number'> = new Map([
   ['RawMessageDelivery', 'boolean'],
   ['SignatureVersion', 'number'],
 ]);
+
+/** A DeliveryPolicy with more fields is checked only as a whole. A valid one has at most 18. */
+const POLICY_FIELDS_MAX = 50;
 
 /** The reason why `check` rejects its input, or undefined if it accepts it. */
 export function refusalOf(check: () => unknown): string | undefined {
@@ -34,15 +38,44 @@ export function accepted(
 ): Record<string, unknown> {
   const texts = new Map<string, string>();
   const values: [string, unknown][] = [];
-  for (const [name, value] of Object.entries(given)) {
-    const text = asText(value) ?? JSON.stringify(value);
-    const reason = refusalOf(() => check(new Map([...texts, [name, text]])));
+  for (const [name, written] of Object.entries(given)) {
+    const textOf = (value: unknown): string => asText(value) ?? JSON.stringify(value);
+    const refusalWith = (value: unknown): string | undefined =>
+      refusalOf(() => check(new Map([...texts, [name, textOf(value)]])));
+    const value =
+      name === 'DeliveryPolicy' && isTable(written)
+        ? acceptedPolicy(written, refusalWith, (field, reason) => refused(`${name}.${field}`, reason))
+        : written;
+    const reason = refusalWith(value);
     if (reason === undefined) {
-      texts.set(name, text);
+      texts.set(name, textOf(value));
       values.push([name, value]);
     } else refused(name, reason);
   }
   return Object.fromEntries(values);
+}
+
+/** A DeliveryPolicy without the fields that are refused. If all are, it is returned whole, so that it gets one note. */
+function acceptedPolicy(
+  policy: Table,
+  refusalWith: (policy: Table) => string | undefined,
+  refused: (field: string, reason: string) => void,
+): Table {
+  const fields = fieldsOfPolicy(policy);
+  if (fields.length > POLICY_FIELDS_MAX || refusalWith(policyOfFields(fields)) === undefined)
+    return policyOfFields(fields);
+  const kept: Field[] = [];
+  const refusals = new Map<Field, string>();
+  // A field may be valid only beside a later one, as a long minDelayTarget is beside its maxDelayTarget. So each gets a second try.
+  for (const field of [...fields, ...fields]) {
+    if (kept.includes(field)) continue;
+    const reason = refusalWith(policyOfFields([...kept, field]));
+    if (reason === undefined) kept.push(field);
+    else refusals.set(field, reason);
+  }
+  if (kept.length === 0) return policyOfFields(fields);
+  for (const [field, reason] of refusals) if (!kept.includes(field)) refused(field[0].join('.'), reason);
+  return policyOfFields(kept);
 }
 
 /**

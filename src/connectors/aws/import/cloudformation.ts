@@ -3,6 +3,7 @@ import { asBoolean, asNumber, asText } from '../../../input/files/scalars.ts';
 import { closestName, didYouMean } from '../../../input/files/suggest.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { otherResourcesNote } from '../../kit/import-notes.ts';
+import { filled } from '../../kit/importer.ts';
 import { FIFO_SUFFIX } from '../shared/names.ts';
 import { addEventResource, addSamEvent, EVENT_TYPES, SAM_EVENT_TYPES } from './event-resources.ts';
 import { filterCriteriaOf } from './filters.ts';
@@ -19,6 +20,7 @@ import {
   callOf,
 } from './intrinsics.ts';
 import { nameInArn, type Plan } from './plan.ts';
+import { functionIn } from './planned-functions.ts';
 import { StackReader } from './stack-reader.ts';
 import type { Stack } from './stack.ts';
 import { senderStatement } from '../shared/access/policy-statements.ts';
@@ -79,8 +81,8 @@ function importedParts(stack: Stack): unknown[] {
   });
 }
 
-function ofTypes({ resources }: Stack, ...types: readonly string[]): Stack['resources'] {
-  return resources.filter(([, { Type }]) => types.includes(asText(Type) ?? ''));
+function ofTypes({ created }: Stack, ...types: readonly string[]): Stack['resources'] {
+  return created.filter(([, { Type }]) => types.includes(asText(Type) ?? ''));
 }
 
 /** Tells the plan what a stack of another file defines. That file's own import reports its errors. */
@@ -106,7 +108,7 @@ function defineFunctions(stack: Stack, plan: Plan): void {
 /** Returns the type of each resource that has nothing to do with messaging. */
 function skipOthers(stack: Stack, plan: Plan): string[] {
   const idsByType = new Map<string, string[]>();
-  for (const [id, { Type }] of stack.resources) {
+  for (const [id, { Type }] of stack.created) {
     const type = asText(Type);
     const nested = stack.nested.get(id);
     if (type === undefined) plan.skip(id, 'it has no Type. Loops and macros are not expanded');
@@ -148,9 +150,9 @@ class Resources {
       this.#read.skipAll(id, strays, MISPLACED, {
         mayHaveFilter: type === SUBSCRIPTION || type === EVENT_SOURCE,
       });
-      const { Condition, Properties } = resource;
-      this.#intrinsics.requireCondition(Condition);
-      const properties = tableOf(this.#intrinsics.branch(Properties));
+      // This throws for a condition that cannot be computed.
+      if (this.#intrinsics.isSwitchedOff(resource)) return;
+      const properties = tableOf(this.#intrinsics.branch(resource['Properties']));
       if (type === QUEUE) this.#queue(id, properties);
       else if (type === TOPIC) this.#topic(id, properties);
       else if (type === SUBSCRIPTION) this.#subscription(id, properties);
@@ -174,7 +176,7 @@ class Resources {
   #topic(id: string, properties: Table): void {
     const apart = ['TopicName', 'FifoTopic', 'Tags', 'Subscription', 'DataProtectionPolicy'];
     const attributes = this.#read.values(id, properties, ...apart);
-    if (this.#intrinsics.branch(properties['DataProtectionPolicy']) !== undefined)
+    if (this.#intrinsics.mayBeSet(properties['DataProtectionPolicy']))
       this.#plan.skipDataProtectionPolicy(`${id}.DataProtectionPolicy`);
     this.#plan.topic({
       place: id,
@@ -182,7 +184,10 @@ class Resources {
       attributes,
       tags: this.#read.tags(id, properties['Tags']),
     });
-    for (const [index, inline] of listOf(this.#intrinsics.branch(properties['Subscription'])).entries()) {
+    const inlines = this.#read.attempt(`${id}.Subscription`, () =>
+      this.#intrinsics.branch(properties['Subscription']),
+    );
+    for (const [index, inline] of listOf(inlines).entries()) {
       const place = `${id}.Subscription[${index}]`;
       this.#read.attempt(place, () => {
         const subscription = this.#intrinsics.branch(inline);
@@ -231,8 +236,8 @@ class Resources {
     } = this.#read.valuesWithFilter(place, properties, 'EventSourceArn', 'FunctionName');
     const { MaximumConcurrency, ...otherScaling } = tableOf(ScalingConfig);
     const number = (value: unknown): unknown => asNumber(value) ?? asText(value);
-    this.#read.skipAll(place, others, NO_OPTION);
-    this.#read.skipAll(`${place}.ScalingConfig`, otherScaling, NO_OPTION);
+    this.#read.skipAll(place, switchedOn(others), NO_OPTION);
+    this.#read.skipAll(`${place}.ScalingConfig`, switchedOn(otherScaling), NO_OPTION);
     this.#plan.trigger(
       place,
       queueIn(source),
@@ -251,9 +256,10 @@ class Resources {
   /** The events of a SAM function. */
   #events(id: string, { Events }: Table): void {
     for (const [name, event] of Object.entries(tableOf(this.#intrinsics.branch(Events))))
-      this.#read.attempt(`${id}.Events.${name}`, () =>
-        this.#event(id, name, tableOf(this.#intrinsics.branch(event))),
-      );
+      this.#read.attempt(`${id}.Events.${name}`, () => {
+        const chosen = this.#intrinsics.branch(event);
+        if (chosen !== undefined) this.#event(id, name, tableOf(chosen));
+      });
   }
 
   #event(id: string, name: string, { Type, Properties, ...strays }: Table): void {
@@ -294,14 +300,16 @@ class Resources {
   }
 }
 
+/** The properties that ask for something: not those that are `AWS::NoValue`, false or empty. */
+function switchedOn(properties: Table): Table {
+  return filled(
+    Object.fromEntries(Object.entries(properties).filter(([, value]) => asBoolean(value) !== false)),
+  );
+}
+
 /** The name in a queue's ARN or URL. */
 function queueIn(reference: string): string {
   return reference.split(/[:/]/).at(-1) ?? '';
-}
-
-/** The name in a function's ARN, without an alias or a version. */
-function functionIn(reference: string): string {
-  return reference.replace(/^.*:function:/, '').replace(/:.*/, '');
 }
 
 /** Adds a resource of one of `QUEUE_POLICY_TYPES`, without the statements that cannot be computed. Throws Unresolved. */

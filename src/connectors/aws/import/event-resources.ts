@@ -27,16 +27,16 @@ export const SAM_EVENT_TYPES: readonly string[] = [
 const IGNORED = ['RoleArn', 'PermissionsBoundary', 'OmitName'];
 /** Properties that a resource can do without. Any other decides what is sent, when or where, so it must be known. */
 const OPTIONAL =
-  /^(Description|Kms.*|Policy|LogConfig|DeadLetterConfig|\w+(?<!Sqs|Http|EventBridge|Auth)Parameters)$/;
+  /^(Description|Kms.*|Policy|LogConfig|DeadLetterConfig|RetryPolicy|RetentionDays|\w+(?<!Sqs|Http|EventBridge|Auth)Parameters)$/;
 
 /** Computes properties. Throws Unresolved if one that matters cannot be computed. */
 function valuesOf(read: StackReader, place: string, written: unknown, ...except: readonly string[]): Table {
   const entries = Object.entries(tableOf(read.intrinsics.branch(written)))
     .filter(([key]) => !IGNORED.includes(key) && !except.includes(key))
-    .map(([key, value]) => {
-      const compute = (): unknown => read.intrinsics.value(value);
-      return [key, OPTIONAL.test(key) ? read.attempt(`${place}.${key}`, compute) : compute()] as const;
-    });
+    .map(
+      ([key, value]) =>
+        [key, OPTIONAL.test(key) ? read.optional(place, key, value) : read.intrinsics.value(value)] as const,
+    );
   return Object.fromEntries(entries);
 }
 
@@ -57,7 +57,7 @@ export function addEventResource(read: StackReader, id: string, type: string, pr
     const place = `${id}.Targets[${i}]`;
     const target = read.attempt(place, () => valuesOf(read, place, written)) ?? {};
     if (Object.keys(target).length === 0) continue;
-    const hasRole = 'RoleArn' in tableOf(read.intrinsics.branch(written));
+    const hasRole = read.intrinsics.mayBeSet(tableOf(read.intrinsics.branch(written))['RoleArn']);
     events.target(place, { EventBusName: values['EventBusName'], Rule: name, hasRole, ...target });
   }
 }

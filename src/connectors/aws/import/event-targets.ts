@@ -48,7 +48,9 @@ export function eventsName(reference: unknown): string | undefined {
 
 /** The configuration's fields for a target of a rule or a schedule, which is given with the members of AWS's API. */
 export function targetFields(target: Table): Table {
-  const arn = readNonEmptyText(target['Arn']) ?? '';
+  // The configuration has no field for a function's alias or version.
+  const arn =
+    readNonEmptyText(target['Arn'])?.replace(/^(arn:[^:]*:lambda:[^:]*:[^:]*:function:[^:]+):.*/, '$1') ?? '';
   const { kind, key } = destinationOf(CHECK_CONFIG, arn);
   const part = (member: string): Table => tableOf(target[member]);
   const { InputPathsMap, InputTemplate } = part('InputTransformer');

@@ -41,7 +41,7 @@ export function readFunction(
   };
   const timeout = whole('Timeout', 1, TIMEOUT_SECONDS_MAX, DEFAULT_TIMEOUT_SECONDS);
   const concurrency = whole('ReservedConcurrentExecutions', 0, CONCURRENCY_MAX);
-  const asyncPlaces = ASYNC_PROPERTIES.filter((key) => properties[key] !== undefined).map(
+  const asyncPlaces = ASYNC_PROPERTIES.filter((key) => intrinsics.mayBeSet(properties[key])).map(
     (key) => `${id}.${key}`,
   );
   return { timeout, concurrency, skipped, asyncPlaces };

@@ -6,6 +6,7 @@ import { parameterFlag } from '../../kit/import-notes.ts';
 import type { ImportOptions } from '../../kit/importer.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { FIFO_SUFFIX } from '../shared/names.ts';
+import { functionIn } from './planned-functions.ts';
 
 export const QUEUE = 'AWS::SQS::Queue';
 export const TOPIC = 'AWS::SNS::Topic';
@@ -14,6 +15,8 @@ const ARCHIVE = 'AWS::Events::Archive';
 export const NESTED_STACK = /^AWS::(CloudFormation::Stack|Serverless::Application)$/;
 export const DEFAULT_REGION = 'us-east-1';
 export const DEFAULT_ACCOUNT = '000000000000';
+/** Stands in for a function's version, or for an alias whose name is not known. Polymq calls a function by its name alone. */
+export const ANY_VERSION = '1';
 /** Stands in for a value that an earlier step could not compute: `{ [UNRESOLVED]: reason }`. */
 export const UNRESOLVED = '!Unresolved';
 
@@ -173,15 +176,24 @@ export class Intrinsics {
     return this.branch(this.condition(condition) ? yes : no);
   }
 
+  /** False if a property is absent or `AWS::NoValue`, and true also if that cannot be computed. */
+  mayBeSet(written: unknown): boolean {
+    try {
+      return (this.branch(written) ?? undefined) !== undefined;
+    } catch (error) {
+      if (error instanceof Unresolved) return true;
+      throw error;
+    }
+  }
+
   condition(written: unknown): boolean {
     const name = this.text(written);
     return this.#conditions.getOrInsertComputed(name, () => this.#truth(this.#entry('Conditions', name)));
   }
 
-  /** Throws Unresolved if a resource or an output has a `Condition` that is false. */
-  requireCondition(written: unknown): void {
-    if (written !== undefined && written !== null && !this.condition(written))
-      unresolved(`its condition ${asText(written)} is false`);
+  /** Whether a resource or an output has a `Condition` that is false. */
+  isSwitchedOff({ Condition }: Table): boolean {
+    return Condition !== undefined && Condition !== null && !this.condition(Condition);
   }
 
   /** The name of a resource. Without one that can be computed, it is the logical id, and `why` hears the reason. */
@@ -314,7 +326,7 @@ export class Intrinsics {
 
   /** `reference` is `Id.Attribute`, or `Id` for what `Ref` returns. */
   #attribute(reference: string): string {
-    const [id = '', attribute = 'Ref', output = ''] = reference.split('.');
+    const [id = '', attribute = 'Ref', output = ''] = this.#withoutSamAlias(reference).split('.');
     const resource = tableOf(this.#entry('Resources', id));
     const properties = tableOf(resource['Properties']);
     const type = this.text(resource['Type']);
@@ -333,11 +345,39 @@ export class Intrinsics {
         ? `arn:aws:${service}:${region}:${account}:${arnType}/${this.nameOf(id)}`
         : this.nameOf(id);
     if (NESTED_STACK.test(type) && attribute === 'Outputs') return this.#deployment.nestedOutput(id, output);
-    if (/^AWS::Lambda::(Alias|Version)$/.test(type)) return this.text(properties['FunctionName']);
+    const arnOf = (name: string): string => `arn:aws:lambda:${region}:${account}:function:${name}`;
+    if (/^AWS::Lambda::(Alias|Version)$/.test(type))
+      return attribute === 'Version'
+        ? ANY_VERSION
+        : arnOf(
+            `${functionIn(this.text(properties['FunctionName']))}:${this.#qualifier(properties['Name'])}`,
+          );
     if (!/^AWS::(Lambda|Serverless)::Function$/.test(type))
       return unresolved(`it refers to ${id} (${type}), which only AWS can create`);
     const name = invokesByName ? this.text(properties['FunctionName'] ?? id) : id;
-    return attribute === 'Ref' ? name : `arn:aws:lambda:${region}:${account}:function:${name}`;
+    if (attribute === 'Alias') return arnOf(`${name}:${this.#qualifier(properties['AutoPublishAlias'])}`);
+    if (attribute === 'Version') return output === 'Version' ? ANY_VERSION : arnOf(`${name}:${ANY_VERSION}`);
+    return attribute === 'Ref' ? name : arnOf(name);
+  }
+
+  /** SAM gives the `AutoPublishAlias` `live` of the function `Worker` the logical id `WorkerAliaslive`. That becomes `Worker.Alias`. */
+  #withoutSamAlias(reference: string): string {
+    const resources = tableOf(this.#template['Resources']);
+    const [id = ''] = reference.split('.');
+    const owner = /^(\w+)Alias\w/.exec(id)?.[1];
+    if (owner === undefined || Object.hasOwn(resources, id)) return reference;
+    return asText(tableOf(resources[owner])['Type']) === 'AWS::Serverless::Function'
+      ? `${owner}.Alias`
+      : reference;
+  }
+
+  #qualifier(aliasName: unknown): string {
+    try {
+      return this.text(aliasName);
+    } catch (error) {
+      if (error instanceof Unresolved) return ANY_VERSION;
+      throw error;
+    }
   }
 
   #substitute(text: string, variables: Table): string {

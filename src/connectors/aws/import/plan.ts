@@ -45,6 +45,9 @@ interface Entry {
   deadLetter?: Table;
 }
 
+/** As in AWS's documentation of a RedrivePolicy. */
+const DEFAULT_MAX_RECEIVE_COUNT = 10;
+
 const ENDPOINT_FIELDS: ReadonlyMap<string, string> = new Map([
   ['sqs', 'queue'],
   ['http', 'url'],
@@ -139,8 +142,10 @@ export class Plan {
     this.#queues.set(name, {
       place,
       name,
-      attributes: this.#accepted(place, typedAttributes({ ...attributes, FifoQueue: undefined }), (all) =>
-        mergeAttributes({}, checkAttributes(all, fifo)),
+      attributes: this.#accepted(
+        place,
+        this.#withReceiveCount(place, typedAttributes({ ...attributes, FifoQueue: undefined })),
+        (all) => mergeAttributes({}, checkAttributes(all, fifo)),
       ),
       tags: this.#accepted(`${place} tags`, textsOf(tags), (all) => checkTags(name, all)),
     });
@@ -246,6 +251,10 @@ export class Plan {
       this.skip(place, (error as Error).message.slice(place.length + 2));
       return;
     }
+    if (!read.value.enabled && !this.functions.canBeCalled) {
+      this.note(place, 'left out, because it is disabled');
+      return;
+    }
     if (!this.functions.require(place, functionName)) return;
     if (isOff)
       this.note(place, 'the trigger is disabled, because its function has a reserved concurrency of 0');
@@ -272,6 +281,15 @@ export class Plan {
       notes: [...this.#notes],
       missingParameters: this.missingParameters,
     };
+  }
+
+  /** A dead-letter queue stays when its `maxReceiveCount` is not given or not known. */
+  #withReceiveCount(place: string, attributes: Table): Table {
+    const { RedrivePolicy: policy } = attributes;
+    if (!isTable(policy) || policy['deadLetterTargetArn'] === undefined) return attributes;
+    if ((policy['maxReceiveCount'] ?? undefined) !== undefined) return attributes;
+    this.note(`${place}.RedrivePolicy`, `its maxReceiveCount is the default, ${DEFAULT_MAX_RECEIVE_COUNT}`);
+    return { ...attributes, RedrivePolicy: { ...policy, maxReceiveCount: DEFAULT_MAX_RECEIVE_COUNT } };
   }
 
   #accepted(place: string, given: Table, check: Parameters<typeof accepted>[1]): Record<string, unknown> {

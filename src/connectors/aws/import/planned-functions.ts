@@ -18,6 +18,11 @@ interface Notes {
   skip(place: string, reason: string): void;
 }
 
+/** The name in any reference to a function: a name, or a full or partial ARN, each with or without an alias or a version. */
+export function functionIn(reference: string): string {
+  return reference.replace(/^(arn:[^:]*:lambda:[^:]*:)?[^:]*:function:/, '').replace(/:.*/, '');
+}
+
 /** The functions of a plan. Only those that a trigger or a subscription requires become entries, or get notes. */
 export class PlannedFunctions {
   readonly #endpoint: string | undefined;
@@ -37,6 +42,10 @@ export class PlannedFunctions {
   /** The entries for the list `functions`. */
   entries(): readonly Table[] {
     return [...this.#required.values()];
+  }
+
+  get canBeCalled(): boolean {
+    return this.#endpoint !== undefined;
   }
 
   isSwitchedOff(name: string): boolean {
@@ -77,9 +86,9 @@ export class PlannedFunctions {
     policies = "the subscription's DeliveryPolicy and RedrivePolicy",
   ): boolean {
     if (this.isSwitchedOff(name)) {
-      this.#notes.skip(
+      this.#notes.note(
         place,
-        `the function ${name} has a reserved concurrency of 0, so Lambda would not run it`,
+        `left out, because the function ${name} has a reserved concurrency of 0, so Lambda would not run it`,
       );
       return false;
     }

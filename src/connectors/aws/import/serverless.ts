@@ -14,6 +14,12 @@ type Resources = Record<string, unknown>;
 /** The timeout of a function for which neither it nor the provider names one. */
 const DEFAULT_TIMEOUT_SECONDS = 6;
 
+/** The settings of a function for which the framework creates an alias, with the end of its logical id and its name. */
+const GENERATED_ALIASES = [
+  ['provisionedConcurrency', 'ProvConcLambdaAlias', 'provisioned'],
+  ['snapStart', 'SnapStartLambdaAlias', 'snapstart'],
+] as const;
+
 export function isServerless(data: unknown): data is Table {
   const { service, provider, functions, resources } = tableOf(data);
   return service !== undefined && (provider ?? functions ?? resources) !== undefined;
@@ -97,6 +103,12 @@ function addFunction(
     return samRuleEvents(event, resources) ?? [samEvent(event, base, resources)];
   });
   const id = `${base}LambdaFunction`;
+  for (const [setting, suffix, Name] of GENERATED_ALIASES)
+    if (own[setting] !== undefined)
+      resources[base + suffix] = {
+        Type: 'AWS::Lambda::Alias',
+        Properties: { FunctionName: { Ref: id }, Name },
+      };
   // A resource with the function's logical id overrides what the framework generates.
   const { Properties: overrides, Condition = own['condition'] } = tableOf(resources[id]);
   resources[id] = {

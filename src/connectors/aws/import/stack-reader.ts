@@ -4,6 +4,13 @@ import { listOf, shortEventName, tableOf, Unresolved, unresolved, type Intrinsic
 import type { Plan } from './plan.ts';
 import type { Stack } from './stack.ts';
 
+/** The properties whose members are independent settings, with their levels. In an access policy or a filter, no member may be missing. */
+const GROUP_DEPTHS: ReadonlyMap<string, number> = new Map([
+  ['DeliveryPolicy', 3],
+  ['RedrivePolicy', 1],
+  ['RetryPolicy', 1],
+]);
+
 /** Computes the properties of a stack's resources. A property that cannot be computed is skipped with a note in the plan. */
 export class StackReader {
   readonly intrinsics: Intrinsics;
@@ -31,8 +38,24 @@ export class StackReader {
     return Object.fromEntries(
       Object.entries(properties)
         .filter(([key]) => !except.includes(key))
-        .map(([key, value]) => [key, this.attempt(`${place}.${key}`, () => this.intrinsics.value(value))]),
+        .map(([key, value]) => [key, this.optional(place, key, value)]),
     );
+  }
+
+  /** The value of a property that its resource can do without. Of a group of settings, only those that cannot be computed are skipped. */
+  optional(place: string, key: string, written: unknown): unknown {
+    return this.#members(`${place}.${key}`, written, GROUP_DEPTHS.get(key) ?? 0);
+  }
+
+  #members(place: string, written: unknown, depth: number): unknown {
+    return this.attempt(place, () => {
+      const group = depth === 0 ? undefined : this.intrinsics.branch(written);
+      if (!isTable(group)) return this.intrinsics.value(written);
+      const members = Object.entries(group).map(
+        ([key, one]) => [key, this.#members(`${place}.${key}`, one, depth - 1)] as const,
+      );
+      return Object.fromEntries(members.filter(([, value]) => value !== undefined));
+    });
   }
 
   /** Like `values`, but throws Unresolved if a filter cannot be computed. */

@@ -36,6 +36,7 @@ export class Stack implements Deployment {
   readonly place: string;
   readonly #peers: PeerStacks;
   readonly #parent: { readonly stack: Stack; readonly id: string } | undefined;
+  #created: Stack['resources'] | undefined;
   #nested: Map<string, Stack | Unresolved> | undefined;
 
   constructor(source: StackSource, peers: PeerStacks, parent?: { stack: Stack; id: string }) {
@@ -54,6 +55,18 @@ export class Stack implements Deployment {
     return Object.entries(tableOf(this.source.template['Resources'])).map(([id, one]) => [id, tableOf(one)]);
   }
 
+  /** The resources without those whose condition is false. Use it only when all stacks are open, because a condition may need an export. */
+  get created(): Stack['resources'] {
+    return (this.#created ??= this.resources.filter(([, resource]) => {
+      try {
+        return !this.intrinsics.isSwitchedOff(resource);
+      } catch (error) {
+        if (error instanceof Unresolved) return true;
+        throw error;
+      }
+    }));
+  }
+
   /** The nested stacks by their logical id, or why one cannot be followed. */
   get nested(): ReadonlyMap<string, Stack | Unresolved> {
     if (this.#nested !== undefined) return this.#nested;
@@ -62,7 +75,7 @@ export class Stack implements Deployment {
     for (const [id, resource] of this.resources) {
       if (!NESTED_STACK.test(asText(resource['Type']) ?? '')) continue;
       try {
-        this.#nested.set(id, this.#open(id, resource));
+        if (!this.intrinsics.isSwitchedOff(resource)) this.#nested.set(id, this.#open(id, resource));
       } catch (error) {
         if (!(error instanceof Unresolved)) throw error;
         this.#nested.set(id, error);
@@ -85,10 +98,9 @@ export class Stack implements Deployment {
   /** The names of the outputs, by the names under which they are exported. */
   exports(): readonly (readonly [exported: string, output: string])[] {
     return Object.entries(tableOf(this.source.template['Outputs'])).flatMap(([name, output]) => {
-      const { Export, Condition } = tableOf(output);
+      const { Export } = tableOf(output);
       try {
-        if (Export === undefined) return [];
-        this.intrinsics.requireCondition(Condition);
+        if (Export === undefined || this.intrinsics.isSwitchedOff(tableOf(output))) return [];
         return [[this.intrinsics.text(tableOf(Export)['Name']), name] as const];
       } catch (error) {
         if (error instanceof Unresolved) return [];
@@ -120,8 +132,7 @@ export class Stack implements Deployment {
     return this.#peers.isSharedId(id) ? `${this.source.label}-${id}` : id;
   }
 
-  #open(id: string, { Condition, Properties, Metadata }: Table): Stack {
-    this.intrinsics.requireCondition(Condition);
+  #open(id: string, { Properties, Metadata }: Table): Stack {
     const { TemplateURL, Location } = tableOf(Properties);
     const folder = dirname(this.source.path);
     const written = TemplateURL ?? Location;

@@ -59,6 +59,10 @@ const SUBSCRIPTION: Fields = {
   },
 };
 
+/** If one of these is unknown, the rest of its block still applies. */
+const OPTIONAL_IN_BLOCK =
+  /^(max_delivery_attempts|minimum_backoff|maximum_backoff|oidc_token|audience|write_metadata|enforce_in_transit)$/;
+
 const ACCEPT_EXPORTS = 'connectors.pubSub.acceptExports';
 const WITHOUT_EFFECT = /^(project|deletion_policy)$/;
 const camelCase = (name: string): string => name.replace(/_(\w)/g, (_, char: string) => char.toUpperCase());
@@ -281,7 +285,7 @@ function transformsOf(resource: TerraformResource): Table {
 
 /** The arguments as a message of the REST API. */
 function messageOf(block: TerraformBlock, fields: Fields): Table {
-  const entries = Object.entries(fields).flatMap(([name, form]): [string, unknown][] => {
+  const entriesOf = (name: string, form: Fields[string]): [string, unknown][] => {
     if (typeof form !== 'string')
       return block
         .blocks(name)
@@ -292,6 +296,12 @@ function messageOf(block: TerraformBlock, fields: Fields): Table {
     const value =
       (form === 'number' ? asNumber(given) : form === 'boolean' ? asBoolean(given) : undefined) ?? given;
     return value === false || value === 0 ? [] : Object.entries(filled({ [camelCase(name)]: value }));
-  });
-  return Object.fromEntries(entries);
+  };
+  return Object.fromEntries(
+    Object.entries(fields).flatMap(([name, form]) =>
+      OPTIONAL_IN_BLOCK.test(name)
+        ? (block.attempt(name, () => entriesOf(name, form)) ?? [])
+        : entriesOf(name, form),
+    ),
+  );
 }

@@ -1,6 +1,7 @@
 import { parseJson } from '../../../input/files/json.ts';
 import { ContentError } from '../../../input/files/problem.ts';
 import { FileError } from '../../../input/files/read-file.ts';
+import { markedFilesIn } from '../../kit/foreign-file.ts';
 import type { ForeignFile, Importer } from '../../kit/importer.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { importTemplate } from './arm/template.ts';
@@ -19,6 +20,16 @@ const isParameters = (file: ForeignFile): boolean =>
     !/"resources"\s*:/i.test(file.text));
 const isTemplate = (file: ForeignFile): boolean =>
   has(file, /"\$schema"\s*:\s*"[^"]*deploymentTemplate\.json|"type"\s*:\s*"Microsoft\.ServiceBus\//i);
+
+/** The ARM templates with Service Bus resources in a folder. It leaves out parameters files, of which each environment has its own. */
+export function templatesIn(folder: string): readonly string[] {
+  return markedFilesIn(
+    folder,
+    /\.jsonc?$/i,
+    /"\$schema"\s*:\s*"[^"]*deploymentTemplate\.json/i,
+    /Microsoft\.ServiceBus\//i,
+  );
+}
 
 /** Converts the emulator's Config.json and ARM templates. */
 export const importServiceBusFile: Importer = async (file, options, together) => {

@@ -4,10 +4,17 @@ import type { TerraformBlock, TerraformResource } from '../../../kit/terraform.t
 import type { Plan } from '../plan.ts';
 import { namedRegion, nameOf } from './computed.ts';
 
+/** Their members are independent settings. In an access policy or a filter, a missing member would change what the others mean. */
+const SETTINGS_IN_JSON: readonly string[] = ['delivery_policy', 'redrive_policy'];
+
 /** The arguments that are known and not empty, under the names that `fields` gives them. */
 export function fieldsOf(block: TerraformBlock, fields: Readonly<Record<string, string>>): Table {
   const entries = Object.entries(fields).map(
-    ([argument, field]) => [field, block.optional(argument)] as const,
+    ([argument, field]) =>
+      [
+        field,
+        SETTINGS_IN_JSON.includes(argument) ? block.optionalMembers(argument) : block.optional(argument),
+      ] as const,
   );
   return Object.fromEntries(entries.filter(([, value]) => value !== undefined && value !== ''));
 }

@@ -10,7 +10,8 @@ import type {
   TerraformResource,
 } from '../../../kit/terraform.ts';
 import { FIFO_SUFFIX } from '../../shared/names.ts';
-import { DEFAULT_ACCOUNT, DEFAULT_REGION, environmentRegion } from '../intrinsics.ts';
+import { functionIn } from '../planned-functions.ts';
+import { ANY_VERSION, DEFAULT_ACCOUNT, DEFAULT_REGION, environmentRegion } from '../intrinsics.ts';
 
 type Text = (resource: TerraformResource, options: ImportOptions) => string;
 
@@ -52,15 +53,24 @@ const named = (service: string, kind: string): Record<string, ComputedAttribute>
 
 const queueUrl: Text = (resource, options) =>
   `https://sqs.${arnRegion(resource, options)}.amazonaws.com/${account(resource, options)}/${nameOf(resource)}`;
-const functionName = (resource: TerraformResource): string =>
-  resource.required('function_name').replace(/^.*:function:/, '');
+const functionName = (resource: TerraformResource): string => functionIn(resource.required('function_name'));
 const functionArn = arn('lambda', (resource) => `function:${functionName(resource)}`);
 const bucket = (resource: TerraformResource): string =>
   resource.text('bucket') ?? notKnown(`${resource.type} has no name before it is created`);
 
 const QUEUE = { ...named('sqs', ''), id: queueUrl, url: queueUrl };
 const TOPIC = { ...named('sns', ''), id: arn('sns', nameOf), owner: account };
-const FUNCTION = { id: functionName, arn: functionArn, qualified_arn: functionArn };
+const FUNCTION = {
+  id: functionName,
+  arn: functionArn,
+  version: () => ANY_VERSION,
+  qualified_arn: arn('lambda', (resource) => `function:${functionName(resource)}:${ANY_VERSION}`),
+};
+const aliasArn = arn(
+  'lambda',
+  (alias) => `function:${functionName(alias)}:${orElse(() => nameOf(alias)) ?? ANY_VERSION}`,
+);
+const ALIAS = { id: aliasArn, arn: aliasArn };
 const BUCKET = { id: bucket, arn: (resource: TerraformResource) => `arn:aws:s3:::${bucket(resource)}` };
 const ROLE: Record<string, ComputedAttribute> = {
   name: nameOf,
@@ -77,9 +87,8 @@ export const COMPUTED: TerraformMapping['computed'] = {
   'data.aws_sns_topic': TOPIC,
   aws_lambda_function: FUNCTION,
   'data.aws_lambda_function': FUNCTION,
-  aws_lambda_alias: {
-    arn: arn('lambda', (resource) => `function:${functionName(resource)}:${nameOf(resource)}`),
-  },
+  aws_lambda_alias: ALIAS,
+  'data.aws_lambda_alias': ALIAS,
   aws_cloudwatch_event_bus: named('events', 'event-bus/'),
   'data.aws_cloudwatch_event_bus': named('events', 'event-bus/'),
   aws_cloudwatch_event_rule: {

@@ -11,7 +11,8 @@ interface Members {
 }
 
 /** A resource can do without these. Any other argument decides what is sent, when or where, so it must be known. */
-const OPTIONAL = /^(description|target_id|dead_letter_config|retry_policy|retention_days)$/;
+const OPTIONAL =
+  /^(description|target_id|dead_letter_config|retry_policy|retention_days|maximum_retry_attempts|maximum_event_age_in_seconds)$/;
 /** Polymq does not evaluate IAM policies. */
 const WITHOUT_EFFECT =
   /^(region|role_arn|force_destroy|authorization_type|secret_arn|is_value_secret|\w+ion_date)$/;

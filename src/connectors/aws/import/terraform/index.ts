@@ -5,6 +5,7 @@ import type { TerraformMapping, TerraformProject, TerraformResource } from '../.
 import { FIFO_SUFFIX } from '../../shared/names.ts';
 import { CONCURRENCY_MAX, TIMEOUT_SECONDS_MAX } from '../../config/triggers-schema.ts';
 import { nameInArn, Plan, type Definition } from '../plan.ts';
+import { functionIn } from '../planned-functions.ts';
 import { COMPUTED } from './computed.ts';
 import { addEvents, EVENT_TYPES } from './events.ts';
 import { MODULES } from './modules.ts';
@@ -206,9 +207,4 @@ function addTrigger(resource: TerraformResource, plan: Plan): void {
   };
   resource.skipRest(/^(region|tags|function_arn|last_\w+|state\w*|uuid)$/);
   plan.trigger(resource.place, nameInArn(source), name, options);
-}
-
-/** The name in a function's ARN, without an alias or a version. */
-function functionIn(reference: string): string {
-  return reference.replace(/^.*:function:/, '').replace(/:.*/, '');
 }

@@ -125,7 +125,7 @@ resource "aws_lambda_event_source_mapping" "this" {
     filter = flatten([lookup(each.value, "filter_criteria", null) == null ? [] : each.value.filter_criteria])
   }
 }
-${outputs('lambda_function_', 'aws_lambda_function.this', 'arn arn_static qualified_arn')}
+${outputs('lambda_function_', 'aws_lambda_function.this', 'arn arn_static qualified_arn version')}
 output "lambda_function_name" { value = var.function_name }
 `;
 

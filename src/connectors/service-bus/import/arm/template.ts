@@ -102,6 +102,17 @@ function parameterOf(name: string, declaration: unknown, { files, texts }: Given
     : new NotKnown(`the parameter ${name} is in a key vault`);
 }
 
+/** Whether the resource is known not to be created, because of its `condition` or an empty `copy` loop. */
+function isSwitchedOff(resource: Table, { scope, bindings }: Site): boolean {
+  const copy = field(resource, 'copy');
+  const isOff = orUnknown(() =>
+    (copy === undefined ? [bindings] : scope.turns(copy, bindings, '')).every(
+      (turn) => !flagOf(scope.value(field(resource, 'condition'), turn) ?? true),
+    ),
+  );
+  return isOff === true;
+}
+
 class TemplateReader {
   readonly #plan: Plan;
   readonly #found: Found[] = [];
@@ -121,6 +132,7 @@ class TemplateReader {
       const type = own.includes('.') ? own.toLowerCase() : `${site.parentType}/${own.toLowerCase()}`;
       if (field(resource, 'existing') === true) continue;
       if (type !== DEPLOYMENTS && type !== NAMESPACES && !KINDS.has(type)) {
+        if (isSwitchedOff(resource, site)) continue;
         if (type.startsWith(`${NAMESPACES}/topics/subscriptions/`))
           throw new ContentError(`${own}: the rule cannot be understood: its type must end with rules`);
         this.#others.push(own);
@@ -179,6 +191,7 @@ class TemplateReader {
         if (isCreated) this.#deployment(field(resource, 'properties'), { ...site, bindings });
         continue;
       }
+      if (!isCreated && field(resource, 'resources') === undefined) continue;
       const written = value('name');
       const own =
         written instanceof NotKnown
