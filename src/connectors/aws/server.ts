@@ -49,6 +49,11 @@ import type { Workers } from './shared/lazy-service.ts';
 import { serveFifoPublishes } from './sns/publishing/fifo-forwarding.ts';
 import type { PublishContext } from './sns/publishing/context.ts';
 import { webhookRules } from './shared/webhook-rules.ts';
+import type { DeclaredResources } from '../kit/declared/declared-kinds.ts';
+import { sqsAndSnsKinds } from './declared/sqs-sns-kinds.ts';
+import { wantedResources } from './declared/wanted.ts';
+import { eventKinds } from './events/declared/declared-kinds.ts';
+import { schedulerKinds } from './scheduler/declared/declared-kinds.ts';
 
 /** SQS and SNS on one port. */
 export class AwsServer implements ProtocolServer<Http1Server> {
@@ -187,6 +192,20 @@ export class AwsServer implements ProtocolServer<Http1Server> {
       ...resourceSteps(resources, beforeListening),
       ...resourceSteps(resources, afterListening).map((step) => ({ ...step, needsPorts: true as const })),
     ];
+  }
+
+  async declared(): Promise<DeclaredResources> {
+    const services = this.#services;
+    const resources = await this.loadResources();
+    return {
+      kinds: [
+        ...sqsAndSnsKinds(resources, services),
+        ...eventKinds(resources, this.#ownServices),
+        ...schedulerKinds(resources, services),
+      ],
+      wanted: (lists) => wantedResources(services.config, lists),
+      brokerErrorOf,
+    };
   }
 
   /**

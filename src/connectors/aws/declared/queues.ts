@@ -1,12 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import { BrokerError } from '../../../core/errors.ts';
 import { attributeTags } from '../../kit/portable/message.ts';
-import {
-  publishEach,
-  type AdminMessage,
-  type ResourceCollection,
-  type ResourceOperations,
-} from '../../kit/resources/resources.ts';
+import { publishEach, type AdminMessage, type ResourceCollection } from '../../kit/resources/resources.ts';
 import { queueDoesNotExist } from '../shared/errors.ts';
 import { attributesInput, decodeBody } from '../messages/portable/input.ts';
 import { SYSTEM_TAGS } from '../sqs/messages/message-tags.ts';
@@ -19,8 +14,8 @@ import {
   type Run,
 } from '../shared/calls/in-process-call.ts';
 import type { Input } from '../shared/calls/input.ts';
-import { FIFO_SUFFIX, queueArn } from '../shared/names.ts';
-import { nameOfKey, prefixOfKey } from '../../kit/access/namespaces.ts';
+import { FIFO_SUFFIX } from '../shared/names.ts';
+import { nameOfKey } from '../../kit/access/namespaces.ts';
 import { keyOf } from '../shared/namespaces.ts';
 import { createQueue } from '../sqs/operations/create-queue.ts';
 import { queueDeletion } from '../sqs/queues/queue-deletion.ts';
@@ -31,15 +26,19 @@ import { tagQueue } from '../sqs/operations/tag-queue.ts';
 import { declaredQueue, type DeclaredQueue } from '../config/sqs-sns-schema.ts';
 import type { AwsConfig } from '../config/config.ts';
 import type { QueueContext } from '../sqs/queues/queue-registry.ts';
+import type { ConformingOperations } from '../shared/calls/conforming.ts';
+import { replaceQueue } from '../sqs/queues/replace-queue.ts';
+import { withArns } from './short-names.ts';
 
 /** Creates, updates, deletes and sends to SQS queues through the SQS operations. */
-export function queueOperations(
-  services: QueueContext,
-): Pick<ResourceCollection, 'operations' | 'publish' | 'preview' | 'takesDelay'> {
+export function queueOperations(services: QueueContext): Pick<
+  ResourceCollection,
+  'publish' | 'preview' | 'takesDelay'
+> & { readonly operations: ConformingOperations<DeclaredQueue> } {
   const { config } = services;
   const runIn = (key: string): Run<QueueContext> => runnerOf(servicesOfKey(services, key), 'sqs');
   const idOf = (queue: DeclaredQueue): string => keyOf(config, queue.name, queue);
-  const operations: ResourceOperations<DeclaredQueue> = {
+  const operations: ConformingOperations<DeclaredQueue> = {
     schema: declaredQueue,
     keyFields: ['name', 'region', 'accountId'],
     idOf,
@@ -64,6 +63,12 @@ export function queueOperations(
       if (Object.entries(queue.tags).some(([key, value]) => record.tags[key] !== value))
         await run(actor, tagQueue, { QueueUrl, Tags: queue.tags });
     },
+    conform: (actor, id, queue) =>
+      runIn(id)(actor, replaceQueue, {
+        QueueUrl: nameOfKey(id),
+        Attributes: attributesOf(config, id, queue),
+        Tags: queue.tags,
+      }),
     delete: (actor, { id }, ifEmpty = false) =>
       runIn(id)(actor, queueDeletion(ifEmpty), { QueueUrl: nameOfKey(id) }),
   };
@@ -109,11 +114,11 @@ function attributesOf(
   if (name.endsWith(FIFO_SUFFIX)) all['FifoQueue'] ??= 'true';
   if (deadLetter !== undefined) {
     all['RedrivePolicy'] ??= JSON.stringify({
-      deadLetterTargetArn: queueArn(config, prefixOfKey(key) + deadLetter.queue),
+      deadLetterTargetArn: deadLetter.queue,
       maxReceiveCount: deadLetter.maxReceiveCount,
     });
   }
-  return all;
+  return withArns({ config, service: 'sqs', key }, all);
 }
 
 /** A saved message keeps its deduplication id, unless the queue could then drop it as a duplicate of itself. */

@@ -1,8 +1,9 @@
 import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
-import type { ResourceOperations } from '../../kit/resources/resources.ts';
+import { isInternalSubscriptionName } from '../../../core/channel-name.ts';
+import { onlyIfEmpty, stillInUse, type ConformingOperations } from '../shared/calls/conforming.ts';
 import { runnerOf, servicesOfKey, type Run } from '../shared/calls/in-process-call.ts';
-import { FIFO_SUFFIX, queueArn, topicArn } from '../shared/names.ts';
+import { archiveChannel, deliveryChannel, FIFO_SUFFIX, queueArn, topicArn } from '../shared/names.ts';
 import { storedQueueKey } from '../sns/subscriptions/subscription.ts';
 import { prefixOfKey } from '../../kit/access/namespaces.ts';
 import { keyOf, configOfKey } from '../shared/namespaces.ts';
@@ -25,15 +26,22 @@ import {
 import type { TopicContext } from '../sns/topics/topic-registry.ts';
 import type { SnsContext } from '../sns/context.ts';
 import type { AwsContext } from '../shared/context.ts';
+import { replaceSubscription } from '../sns/subscriptions/replace-subscription.ts';
+import { placeOf } from '../sns/subscriptions/update-subscription.ts';
+import { replaceTopic } from '../sns/topics/replace-topic.ts';
+import { topicDeletion } from '../sns/topics/topic-deletion.ts';
+import { withArns } from './short-names.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
 /** Creates, updates and deletes SNS topics through the SNS operations. */
-export function topicOperations(services: TopicContext): ResourceOperations<TopicDefinition> {
+export function topicOperations(services: TopicContext): ConformingOperations<TopicDefinition> {
   const { config, topics } = services;
   const idOf = (topic: TopicDefinition): string => keyOf(config, topic.name, topic);
-  const attributesOf = ({ name, attributes }: TopicDefinition): Attributes =>
-    name.endsWith(FIFO_SUFFIX) ? { FifoTopic: 'true', ...attributes } : attributes;
+  const attributesOf = (topic: TopicDefinition): Attributes => ({
+    ...(topic.name.endsWith(FIFO_SUFFIX) && { FifoTopic: 'true' }),
+    ...withArns({ config, service: 'sns', key: idOf(topic) }, topic.attributes),
+  });
   const tagsOf = ({ tags }: TopicDefinition): object[] =>
     Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
   return {
@@ -56,13 +64,32 @@ export function topicOperations(services: TopicContext): ResourceOperations<Topi
       if (Object.entries(topic.tags).some(([key, value]) => record.tags[key] !== value))
         await run(actor, tagResource, { ResourceArn: TopicArn, Tags: tagsOf(topic) });
     },
+    conform: (actor, id, topic) =>
+      runIn(services, id)(actor, replaceTopic, {
+        TopicArn: topicArn(config, id),
+        Attributes: attributesOf(topic),
+        Tags: tagsOf(topic),
+      }),
     delete: (actor, { id }) => runIn(services, id)(actor, deleteTopic, { TopicArn: topicArn(config, id) }),
+    remove(actor, id, ifEmpty) {
+      const requireUnused = (): void => {
+        // A route's subscription goes with its source, and leaves its messages in the route's queue.
+        for (const { queueName = '' } of topics.subscriptionsOf(id))
+          if (!isInternalSubscriptionName(queueName)) throw stillInUse(`SNS topic '${id}'`, 'subscriptions');
+      };
+      const deletion = ifEmpty
+        ? onlyIfEmpty(topicDeletion(requireUnused), (channel) => channel === archiveChannel(id))
+        : topicDeletion(() => undefined);
+      return runIn(services, id)(actor, deletion, { TopicArn: topicArn(config, id) });
+    },
   };
 }
 
 /** Creates, updates and deletes SNS subscriptions through the SNS operations. */
-export function subscriptionOperations(services: SnsContext): ResourceOperations<SubscriptionDefinition> {
-  const { config, topics, clock } = services;
+export function subscriptionOperations(services: SnsContext): ConformingOperations<SubscriptionDefinition> {
+  const { config, topics } = services;
+  const attributesOf = ({ topic: key, attributes }: SubscriptionDefinition): Attributes =>
+    withArns({ config, service: 'sns', key }, attributes);
   const endpointOf = (definition: SubscriptionDefinition): { protocol: string; endpoint: string } => {
     const { topic, queue, url = '', function: name } = definition;
     if (name !== undefined)
@@ -92,22 +119,19 @@ export function subscriptionOperations(services: SnsContext): ResourceOperations
         TopicArn,
         Protocol,
         Endpoint,
-        Attributes: definition.attributes,
+        Attributes: attributesOf(definition),
       });
     },
-    async update(actor, key, { attributes }) {
+    async update(actor, key, definition) {
+      const attributes = attributesOf(definition);
       const { record } = topics.findSubscription(key) ?? deleted(`SNS subscription '${key}'`);
       const { protocol, endpoint } = record;
-      const topic = topics.find(record.topic);
       // What a filter policy may say depends on the scope, which need not be listed.
       const scope = Object.entries(record.attributes).filter(([name]) => name === 'FilterPolicyScope');
-      const wanted = readSubscriptionAttributes(new Map([...scope, ...Object.entries(attributes)]), {
-        topicFifo: topic?.fifo === true,
-        archived: topic?.archives === true,
-        protocol,
-        endpoint,
-        now: clock.now(),
-      });
+      const wanted = readSubscriptionAttributes(
+        new Map([...scope, ...Object.entries(attributes)]),
+        placeOf(services, record),
+      );
       // Only the body's scope allows nested policies, so it is set before the policy, and the other scope after it.
       const scopeRank = wanted['FilterPolicyScope'] === 'MessageBody' ? -1 : 1;
       const rank = (name: string): number => (name === 'FilterPolicyScope' ? scopeRank : 0);
@@ -127,8 +151,17 @@ export function subscriptionOperations(services: SnsContext): ResourceOperations
           Endpoint: endpoint,
         });
     },
+    conform: (actor, id, definition) =>
+      runIn(services, id)(actor, replaceSubscription, {
+        SubscriptionArn: topicArn(config, id),
+        Attributes: attributesOf(definition),
+      }),
     delete: (actor, { id }) =>
       runIn(services, id)(actor, unsubscribe, { SubscriptionArn: topicArn(config, id) }),
+    remove(actor, id, ifEmpty) {
+      const deletion = onlyIfEmpty(unsubscribe, (channel) => ifEmpty && channel === deliveryChannel(id));
+      return runIn(services, id)(actor, deletion, { SubscriptionArn: topicArn(config, id) });
+    },
   };
 }
 

@@ -1,7 +1,6 @@
-import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
-import { need, nothing, type Need, type Right } from '../../kit/access/declarations.ts';
-import { isolationNeeds, isOwner } from '../shared/access/ownership.ts';
+import { need, nothing, type Right } from '../../kit/access/declarations.ts';
+import { isOwner } from '../shared/access/ownership.ts';
 import { givenText } from '../shared/access/requirements.ts';
 import { keyOf } from '../shared/namespaces.ts';
 import type { Call, OperationAccess } from '../shared/calls/operation.ts';
@@ -11,24 +10,22 @@ import {
   busChannel,
   connectionResource,
   destinationResource,
-  partsOfRuleKey,
   readEventsArn,
 } from '../event-model/events/names.ts';
-import { busNeed, ownedRule } from '../event-model/events/owners.ts';
+import { busNeed } from '../event-model/events/owners.ts';
 import {
   ARCHIVE_KIND,
   DESTINATION_KIND,
   REPLAY_KIND,
-  RULE_KIND,
   type ArchiveRecord,
   type DestinationRecord,
   type ReplayRecord,
-  type RuleRecord,
   type RuleTarget,
 } from '../event-model/events/records.ts';
 import { namedRuleKey } from './rules.ts';
 import { ruleKeyOfArn } from './tags.ts';
 import { targetNeeds } from '../event-model/target-access.ts';
+import { ruleNeeds } from '../event-model/events/rule-access.ts';
 
 /** An operation that uses one resource. Any right to it is enough to describe it, and every other operation changes it. */
 function onOne(right: Right, find: (call: Call) => ChannelName | undefined): OperationAccess {
@@ -56,20 +53,9 @@ export const TO_PUT_EVENTS = {
   audit: 'none',
 } satisfies OperationAccess;
 
-/** Whoever changes a rule needs the rights with which it delivers. */
-function ruleNeeds({ services }: Call, client: Client, key: string, isChange: boolean): readonly Need[] {
-  const { broker, config } = services;
-  const rule = broker.registry.get<RuleRecord>(RULE_KIND, key)?.value;
-  return [
-    busNeed(isChange ? 'read' : 'any', partsOfRuleKey(key).bus),
-    ...isolationNeeds(client, rule && ownedRule(config, key, rule), isChange ? 'manage' : 'any'),
-    ...(isChange ? targetNeeds(config, rule?.targets ?? []) : []),
-  ];
-}
-
 export function toDescribeRule(parameter: 'Name' | 'Rule'): OperationAccess {
   return {
-    needs: (call, client) => ruleNeeds(call, client, namedRuleKey(call, parameter), false),
+    needs: (call, client) => ruleNeeds(call.services, client, namedRuleKey(call, parameter), false),
     audit: 'none',
   };
 }
@@ -80,7 +66,7 @@ export function toChangeRule(
 ): OperationAccess {
   return {
     needs: (call, client) => [
-      ...ruleNeeds(call, client, namedRuleKey(call, parameter), true),
+      ...ruleNeeds(call.services, client, namedRuleKey(call, parameter), true),
       ...targetNeeds(call.services.config, newTargets?.(call.input) ?? []),
     ],
     audit: 'effects',
@@ -95,7 +81,7 @@ export function onTags(right: 'any' | 'manage'): OperationAccess {
       const bus = busKeyOf(call.services.config, arn);
       if (bus !== undefined) return [busNeed(right, bus)];
       const rule = ruleKeyOfArn(call, arn);
-      return rule === undefined ? [] : ruleNeeds(call, client, rule, right === 'manage');
+      return rule === undefined ? [] : ruleNeeds(call.services, client, rule, right === 'manage');
     },
     audit: right === 'any' ? 'none' : 'effects',
   };

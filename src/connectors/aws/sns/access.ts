@@ -19,6 +19,7 @@ import { findEndpoint } from './mobile-push/platform-registry.ts';
 import { ownedSubscription, subscribedQueue } from './subscriptions/owner.ts';
 import type { SubscriptionRecord } from './subscriptions/subscription.ts';
 import type { TopicContext } from './topics/topic-registry.ts';
+import type { Input } from '../shared/calls/input.ts';
 
 /** For an operation that uses the topic in one parameter. */
 export function onTopic(right: Right, audit: Audit, parameter = 'TopicArn'): OperationAccess {
@@ -91,21 +92,36 @@ function changeNeeds(client: Client, record: SubscriptionRecord): readonly Need[
   return nonOwnerNeeds(client, followsQueue ? { ...owned, owner: undefined } : owned, 'write');
 }
 
-export const TO_CHANGE_SUBSCRIPTION: OperationAccess<TopicContext> = {
-  needs(call, client) {
-    const record = namedSubscription(call);
-    const name = givenText(call.input, 'AttributeName');
-    const value = givenText(call.input, 'AttributeValue');
-    return [
-      topicNeed('read', topicIn(call, 'SubscriptionArn')),
-      ...(record === undefined ? [] : changeNeeds(client, record)),
-      name === 'RedrivePolicy' && redriveTargetNeed(call.services.config, value),
-      // A replay sends the archive to the subscribed queue again.
-      name === 'ReplayPolicy' && value !== '' && queueNeed('write', record && subscribedQueue(record)),
-    ];
-  },
-  audit: 'effects',
-};
+/** What a client needs to change the subscription, whichever attribute it sets. */
+export function subscriptionChangeNeeds(
+  record: SubscriptionRecord,
+  client: Client,
+): readonly (Need | undefined)[] {
+  return [topicNeed('read', record.topic), ...changeNeeds(client, record)];
+}
+
+/** For a request that sets attributes of a subscription. `valueOf` returns '' for one that it does not set. */
+function toSetAttributes(valueOf: (input: Input, name: string) => string): OperationAccess<TopicContext> {
+  return {
+    needs(call, client) {
+      const record = namedSubscription(call);
+      return [
+        topicNeed('read', topicIn(call, 'SubscriptionArn')),
+        ...(record === undefined ? [] : changeNeeds(client, record)),
+        redriveTargetNeed(call.services.config, valueOf(call.input, 'RedrivePolicy')),
+        // A replay sends the archive to the subscribed queue again.
+        valueOf(call.input, 'ReplayPolicy') !== '' && queueNeed('write', record && subscribedQueue(record)),
+      ];
+    },
+    audit: 'effects',
+  };
+}
+
+export const TO_CHANGE_SUBSCRIPTION = toSetAttributes((input, name) =>
+  givenText(input, 'AttributeName') === name ? givenText(input, 'AttributeValue') : '',
+);
+
+export const TO_REPLACE_SUBSCRIPTION = toSetAttributes((input, name) => givenText(input['Attributes'], name));
 
 /** Whether a request is the link in the subscription's notifications. Others can list its ARN, so the link has a token. */
 export function isUnsubscribeLink(

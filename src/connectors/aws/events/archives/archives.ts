@@ -5,7 +5,7 @@ import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
 import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
 import { optionalText } from '../../shared/calls/input.ts';
 import { onArchive, TO_CREATE_ARCHIVE, TO_LIST_ARCHIVES } from '../access.ts';
-import { busKeyOf, namedBus } from '../buses.ts';
+import { busKeyOf, namedBus, namedBusKey } from '../buses.ts';
 import { ARN, checked, DESCRIPTION, secondsOf } from '../constraints.ts';
 import { ArchiveNameShape, RetentionDaysShape } from '../../models/gen/events.ts';
 import { alreadyExists, invalid, notFound } from '../../shared/events-errors.ts';
@@ -23,6 +23,8 @@ import {
 import { ruleCreation } from '../rules.ts';
 import { checkPatternStrictly } from '../strict-checks.ts';
 import type { AwsContext } from '../../shared/context.ts';
+import { FixedFields } from '../../../kit/declared/declared-kinds.ts';
+import { isSameState } from '../../../kit/declared/states.ts';
 
 /* An archive is a log, and a managed rule on its bus that appends the matching events to it. */
 
@@ -140,13 +142,27 @@ export const createArchive = changing('CreateArchive', TO_CREATE_ARCHIVE, async 
 });
 
 export const updateArchive = changing('UpdateArchive', onArchive('manage'), async (call) => {
-  const { services } = call;
   const settings = readSettings(call);
   if (Object.keys(settings).length === 0)
     throw invalid('At least one of EventPattern, RetentionDays or Description must be provided.');
   const archive = namedArchive(call);
+  return storeArchive(call, archive, { ...archive.value, ...settings });
+});
+
+/** Gives an archive exactly the settings that CreateArchive would. EventBridge has no such operation. */
+export const replaceArchive = changing('UpdateArchive', onArchive('manage'), async (call) => {
+  const archive = namedArchive(call);
+  const { bus, createdAt } = archive.value;
+  // An archive whose bus was deleted gets no events from a new bus of that name.
+  if (namedBusKey(call, 'EventSourceArn') !== bus || ruleOf(call.services, archive) === undefined)
+    throw new FixedFields(['bus']);
+  const value = { bus, createdAt, retentionDays: 0, ...readSettings(call) };
+  if (!isSameState(value, archive.value)) await storeArchive(call, archive, value);
+});
+
+/** Changes an archive's record together with its log and its rule. */
+async function storeArchive({ services }: Call, archive: Archive, value: ArchiveRecord): Promise<object> {
   const { key } = archive;
-  const value = { ...archive.value, ...settings };
   const rule = ruleOf(services, archive);
   const changes: Change[] = [
     { do: 'put', kind: ARCHIVE_KIND, key, value, expected: archive.version },
@@ -170,7 +186,7 @@ export const updateArchive = changing('UpdateArchive', onArchive('manage'), asyn
     State: stateOf(services, archive),
     CreationTime: secondsOf(value.createdAt),
   };
-});
+}
 
 /** Deletes the archive with its events, its rule and its replays. */
 export const deleteArchive = changing('DeleteArchive', onArchive('manage'), async (call) => {

@@ -5,16 +5,18 @@ import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
 import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
 import type { Input } from '../../shared/calls/input.ts';
 import { onConnection, toChangeRule } from '../access.ts';
-import { createArchive, deleteArchive, updateArchive } from '../archives/archives.ts';
+import { createArchive, deleteArchive, replaceArchive, updateArchive } from '../archives/archives.ts';
 import {
   createApiDestination,
   deleteApiDestination,
+  replaceApiDestination,
   updateApiDestination,
 } from '../destinations/api-destinations.ts';
 import {
   connectionArn,
   createConnection,
   deleteConnection,
+  replaceConnection,
   updateConnection,
 } from '../destinations/connections.ts';
 import { alreadyExists, invalid } from '../../shared/events-errors.ts';
@@ -36,7 +38,7 @@ import {
   type RuleTarget,
 } from '../../event-model/events/records.ts';
 import { readTargets, withTargets } from '../rule-targets.ts';
-import { namedRuleKey, ruleToChange, storeTargets } from '../rules.ts';
+import { namedRuleKey, rulesOf, ruleToChange, storeTargets } from '../rules.ts';
 import type {
   ArchiveDefinition,
   BusDefinition,
@@ -46,6 +48,13 @@ import type {
 import { targetInput } from './targets.ts';
 import { runServiceOperation } from '../../event-model/checked-calls.ts';
 import type { AwsContext } from '../../shared/context.ts';
+import { isInternalSubscriptionName } from '../../../../core/channel-name.ts';
+import { isSameState } from '../../../kit/declared/states.ts';
+import { keepsOwner, onlyIfEmpty, stillInUse } from '../../shared/calls/conforming.ts';
+import { namedBus, readBusSettings, updateBus } from '../buses.ts';
+import { readTags, taggedResource } from '../tags.ts';
+import { busState, ruleState } from './states.ts';
+import { checkPattern } from '../patterns/pattern.ts';
 
 /* Creates, updates and deletes resources through EventBridge's own operations, with their checks. */
 
@@ -59,7 +68,10 @@ interface Subject {
 export interface ResourceChanges<D> {
   create(subject: Subject, definition: D): Promise<unknown>;
   update(subject: Subject, definition: D): Promise<unknown>;
+  conform(subject: Subject, definition: D): Promise<unknown>;
   delete(subject: Subject): Promise<unknown>;
+  /** See `DeclaredKind.remove`. Absent: it holds no messages, and `delete` removes it. */
+  remove?(subject: Subject, ifEmpty: boolean): Promise<unknown>;
 }
 
 function callOf({ services, actor, key }: Subject, input: Input): Call {
@@ -75,6 +87,17 @@ async function run(subject: Subject, operation: ServiceOperation, input: Input):
 function tagList(tags: Readonly<Record<string, string>> = {}): readonly object[] {
   return Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
 }
+
+/** Gives a bus exactly these settings and `Tags`, and no policy. */
+const replaceBus = changing('UpdateEventBus', updateEventBus.access, async (call) => {
+  const bus = namedBus(call, 'Name');
+  const fields = { settings: readBusSettings(call.input), policy: undefined, tags: readTags(call.input) };
+  if (!isSameState(busState(fields), busState(bus.value))) await updateBus(call.services, bus, fields);
+});
+
+const replaceTags = changing('TagResource', tagResource.access, (call) =>
+  taggedResource(call).store(readTags(call.input)),
+);
 
 export const BUSES: ResourceChanges<BusDefinition> = {
   // The default bus always exists, and is stored at its first change.
@@ -94,7 +117,24 @@ export const BUSES: ResourceChanges<BusDefinition> = {
         Tags: tagList(tags),
       });
   },
+  conform: (subject, { name, description, tags }) =>
+    run(subject, replaceBus, { Name: name, Description: description, Tags: tagList(tags) }),
   delete: (subject) => run(subject, deleteEventBus, { Name: nameOfKey(subject.key) }),
+  async remove(subject, ifEmpty) {
+    const { services, key } = subject;
+    const name = nameOfKey(key);
+    if (isDefaultBus(key)) return BUSES.conform(subject, { name });
+    // A route's rule goes with its source, and leaves its messages in the route's queue.
+    const isInUse = [...rulesOf(services, key).from('')].some(
+      (rule) => !isInternalSubscriptionName(partsOfRuleKey(rule.key).name),
+    );
+    if (ifEmpty && isInUse) throw stillInUse(`EventBridge bus '${key}'`, 'rules or archives');
+    return run(
+      subject,
+      onlyIfEmpty(deleteEventBus, () => ifEmpty),
+      { Name: name },
+    );
+  },
 };
 
 function ruleNames({ key }: Subject): Input {
@@ -112,19 +152,26 @@ function replaceTargets(subject: Subject, targets: readonly RuleTarget[]): Promi
   return run(subject, replace, ruleNames(subject));
 }
 
+/** The declared targets as they are stored. Throws if one is invalid, or if the actor may not deliver to it. */
+function checkedTargets(subject: Subject, rule: RuleDefinition): readonly RuleTarget[] {
+  const call = callOf(subject, ruleNames(subject));
+  const Targets =
+    rule.targets?.map((target, i) => targetInput(call.services.config, rule.bus, target, i)) ?? [];
+  const given = Targets.length === 0 ? [] : readTargets({ Targets });
+  requireNeeds(call.client, toChangeRule('Name', () => given).needs, call);
+  const targets = withTargets(call, subject.key, [], given);
+  if (targets.length < Targets.length) throw invalid('Two targets of the rule have the same id.');
+  return targets;
+}
+
 /** The targets are checked first, so that a mistake in them leaves the rule as it was. An empty pattern or schedule removes it. */
 async function storeRule(
   subject: Subject,
   rule: RuleDefinition,
   before: RuleRecord | undefined,
 ): Promise<void> {
-  const call = callOf(subject, ruleNames(subject));
-  const { config } = call.services;
-  const Targets = rule.targets?.map((target, i) => targetInput(config, rule.bus, target, i)) ?? [];
-  const given = Targets.length === 0 ? [] : readTargets({ Targets });
-  requireNeeds(call.client, toChangeRule('Name', () => given).needs, call);
-  const targets = withTargets(call, subject.key, [], given);
-  if (targets.length < Targets.length) throw invalid('Two targets of the rule have the same id.');
+  const { config } = subject.services;
+  const targets = checkedTargets(subject, rule);
   await run(subject, putRule, {
     ...ruleNames(subject),
     EventPattern: rule.pattern ?? before?.pattern,
@@ -150,6 +197,30 @@ export const RULES: ResourceChanges<RuleDefinition> = {
     throw alreadyExists(`Rule ${rule.name} already exists.`);
   },
   update: (subject, rule) => storeRule(subject, rule, storedRule(subject)),
+  async conform(subject, rule) {
+    const { services, actor, key } = subject;
+    const { pattern, schedule, enabled = true, description, targets = [], tags = {} } = rule;
+    const before = ruleToChange(callOf(subject, {}), key).value;
+    const state = enabled ? 'ENABLED' : 'DISABLED';
+    const wanted = {
+      pattern,
+      schedule,
+      state,
+      description,
+      targets: checkedTargets(subject, rule),
+      tags,
+    } as const;
+    if (pattern) checkPattern(pattern);
+    readTags({ Tags: tagList(tags) });
+    const isSame = isSameState(
+      ruleState(services.config, key, wanted),
+      ruleState(services.config, key, before),
+    );
+    if (isSame && keepsOwner(actor, before.owner)) return;
+    await storeRule(subject, { ...rule, targets, tags: undefined }, undefined);
+    if (!isSameState(tags, before.tags))
+      await run(subject, replaceTags, { ResourceARN: ruleArn(services.config, key), Tags: tagList(tags) });
+  },
   async delete(subject) {
     await replaceTargets(subject, []);
     await run(subject, deleteRule, ruleNames(subject));
@@ -167,7 +238,15 @@ export const ARCHIVES: ResourceChanges<ArchiveDefinition> = {
     if ((archive.pattern ?? archive.retentionDays ?? archive.description) !== undefined)
       await run(subject, updateArchive, archiveInput(archive));
   },
+  conform: (subject, archive) =>
+    run(subject, replaceArchive, { ...archiveInput(archive), EventSourceArn: nameOfKey(archive.bus) }),
   delete: (subject) => run(subject, deleteArchive, { ArchiveName: nameOfKey(subject.key) }),
+  remove: (subject, ifEmpty) =>
+    run(
+      subject,
+      onlyIfEmpty(deleteArchive, () => ifEmpty),
+      { ArchiveName: nameOfKey(subject.key) },
+    ),
 };
 
 function authInput({ basic, apiKey, oauth }: NonNullable<DestinationDefinition['auth']>): Input {
@@ -200,7 +279,7 @@ function requireConnection(subject: Subject): void {
 /** With `auth`, the destination gets the connection of its own name. A new connection does not outlive a refused destination. */
 async function storeDestination(
   subject: Subject,
-  operation: ServiceOperation,
+  operations: { readonly destination: ServiceOperation; readonly connection: ServiceOperation },
   definition: DestinationDefinition,
 ): Promise<void> {
   const { services, key } = subject;
@@ -218,21 +297,40 @@ async function storeDestination(
       InvocationRateLimitPerSecond: ratePerSecond,
       Description: description,
     };
-    await run(subject, operation, { Name, ConnectionArn, ...settings });
+    await run(subject, operations.destination, { Name, ConnectionArn, ...settings });
   } catch (error) {
     if (isNew) await run(subject, deleteConnection, { Name });
     throw error;
   }
-  if (auth !== undefined && !isNew) await run(subject, updateConnection, { Name, ...authInput(auth) });
+  if (auth !== undefined && !isNew) await run(subject, operations.connection, { Name, ...authInput(auth) });
+}
+
+/** The definition of a whole destination, with its defaults. */
+function completed({ method = 'POST', ...definition }: DestinationDefinition): DestinationDefinition {
+  if (definition.url === undefined || definition.auth === undefined)
+    throw invalid('An API destination needs url and auth.');
+  return { ...definition, method };
 }
 
 export const DESTINATIONS: ResourceChanges<DestinationDefinition> = {
-  async create(subject, { method = 'POST', ...definition }) {
-    if (definition.url === undefined || definition.auth === undefined)
-      throw invalid('An API destination needs url and auth.');
-    await storeDestination(subject, createApiDestination, { ...definition, method });
-  },
-  update: (subject, definition) => storeDestination(subject, updateApiDestination, definition),
+  create: (subject, definition) =>
+    storeDestination(
+      subject,
+      { destination: createApiDestination, connection: replaceConnection },
+      completed(definition),
+    ),
+  update: (subject, definition) =>
+    storeDestination(
+      subject,
+      { destination: updateApiDestination, connection: updateConnection },
+      definition,
+    ),
+  conform: (subject, definition) =>
+    storeDestination(
+      subject,
+      { destination: replaceApiDestination, connection: replaceConnection },
+      completed(definition),
+    ),
   /** The connection of the same name goes too, unless another destination uses it. */
   async delete(subject) {
     const { services, key } = subject;

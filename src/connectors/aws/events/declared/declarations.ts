@@ -1,5 +1,5 @@
 import { declarationsIn, type Declaration } from '../../../kit/resources/declarations.ts';
-import type { ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.ts';
+import type { Definition, ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.ts';
 import type { AwsConfig } from '../../config/config.ts';
 import { keyOf } from '../../shared/namespaces.ts';
 import { prefixOfKey } from '../../../kit/access/namespaces.ts';
@@ -13,6 +13,7 @@ import {
   type BusDefinition,
 } from '../../config/events-schema.ts';
 import type { EventsContext } from '../context.ts';
+import type { ConformingOperations } from '../../shared/calls/conforming.ts';
 
 /** The EventBridge resources that the configuration declares. */
 export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
@@ -41,44 +42,59 @@ export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
 
 type Abilities = Pick<ResourceCollection, 'operations' | 'publish' | 'preview'>;
 
-/** What a running connector can do with EventBridge's resources, by kind. The code that does it is loaded at the first call. */
+/** What a running connector can do with EventBridge's resources, by kind. */
 export function eventAbilities(services: EventsContext): Readonly<Record<string, Abilities>> {
-  const load = (): Promise<typeof Changes> => import('./changes.ts');
+  const operations = eventOperations(services);
+  return {
+    ...Object.fromEntries(Object.entries(operations).map(([kind, one]) => [kind, { operations: one }])),
+    'eventbridge-bus': {
+      operations: operations['eventbridge-bus'],
+      publish: async (request) => (await import('./publish.ts')).publish(services, request),
+      preview: async (request, message) => (await import('./publish.ts')).preview(services, request, message),
+    },
+  };
+}
+
+type EventKind = `eventbridge-${'bus' | 'rule' | 'archive' | 'destination'}`;
+
+/** The operations of each kind. Their code is loaded at the first call. */
+export function eventOperations(
+  services: EventsContext,
+): Readonly<Record<EventKind, ConformingOperations<Definition>>> {
+  let loading: Promise<typeof Changes> | undefined;
+  const load = (): Promise<typeof Changes> => (loading ??= import('./changes.ts'));
   const ownKey = (definition: BusDefinition): string => keyOf(services.config, definition.name, definition);
   const operationsOf = <D extends BusDefinition>(
     identity: Pick<ResourceOperations<D>, 'schema' | 'keyFields'> & { idOf(definition: D): string },
     pick: (changes: typeof Changes) => Changes.ResourceChanges<D>,
-  ): ResourceOperations<D> => ({
+  ): ConformingOperations<D> => ({
     ...identity,
     create: async (actor, definition) =>
       pick(await load()).create({ services, actor, key: identity.idOf(definition) }, definition),
     update: async (actor, key, definition) => pick(await load()).update({ services, actor, key }, definition),
+    conform: async (actor, key, definition) =>
+      pick(await load()).conform({ services, actor, key }, definition),
     delete: async (actor, { id: key }) => pick(await load()).delete({ services, actor, key }),
+    async remove(actor, key, ifEmpty) {
+      const changes = pick(await load());
+      const subject = { services, actor, key };
+      await (changes.remove?.(subject, ifEmpty) ?? changes.delete(subject));
+    },
   });
   const inNamespace = { keyFields: ['name', 'region', 'accountId'], idOf: ownKey };
   return {
-    'eventbridge-bus': {
-      operations: operationsOf({ schema: busDefinition, ...inNamespace }, ({ BUSES }) => BUSES),
-      publish: async (request) => (await import('./publish.ts')).publish(services, request),
-      preview: async (request, message) => (await import('./publish.ts')).preview(services, request, message),
-    },
-    'eventbridge-rule': {
-      operations: operationsOf(
-        { schema: ruleDefinition, idOf: ({ bus, name }) => ruleKey(bus, name) },
-        ({ RULES }) => RULES,
-      ),
-    },
-    'eventbridge-archive': {
-      operations: operationsOf(
-        { schema: archiveDefinition, idOf: ({ bus, name }) => prefixOfKey(bus) + name },
-        ({ ARCHIVES }) => ARCHIVES,
-      ),
-    },
-    'eventbridge-destination': {
-      operations: operationsOf(
-        { schema: destinationDefinition, ...inNamespace },
-        ({ DESTINATIONS }) => DESTINATIONS,
-      ),
-    },
+    'eventbridge-bus': operationsOf({ schema: busDefinition, ...inNamespace }, ({ BUSES }) => BUSES),
+    'eventbridge-rule': operationsOf(
+      { schema: ruleDefinition, idOf: ({ bus, name }) => ruleKey(bus, name) },
+      ({ RULES }) => RULES,
+    ),
+    'eventbridge-archive': operationsOf(
+      { schema: archiveDefinition, idOf: ({ bus, name }) => prefixOfKey(bus) + name },
+      ({ ARCHIVES }) => ARCHIVES,
+    ),
+    'eventbridge-destination': operationsOf(
+      { schema: destinationDefinition, ...inNamespace },
+      ({ DESTINATIONS }) => DESTINATIONS,
+    ),
   };
 }

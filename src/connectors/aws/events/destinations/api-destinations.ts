@@ -4,7 +4,7 @@ import { ownerAfterRepeat, ownerFor } from '../../../kit/delivery/run-as-user.ts
 import { FILTERED_LIST } from '../../shared/access/requirements.ts';
 import { keyOf } from '../../shared/namespaces.ts';
 import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
-import { optionalText } from '../../shared/calls/input.ts';
+import { optionalText, type Input } from '../../shared/calls/input.ts';
 import { onDestination, TO_STORE_DESTINATION } from '../access.ts';
 import { checked, DESCRIPTION, NAME, secondsOf } from '../constraints.ts';
 import { ApiDestinationHttpMethodShape, ConnectionArnShape } from '../../models/gen/events.ts';
@@ -23,6 +23,7 @@ import { connectionArn } from './connections.ts';
 import { checkEndpointStrictly } from '../strict-checks.ts';
 import type { AwsContext } from '../../shared/context.ts';
 import { endpointRefusal } from '../../shared/webhook-rules.ts';
+import { isSameState } from '../../../kit/declared/states.ts';
 
 const DESTINATIONS_MAX = 3_000;
 const DEFAULT_RATE_PER_SECOND = 300;
@@ -69,12 +70,11 @@ function summaryOf(services: AwsContext, destination: Destination): object {
   };
 }
 
-/** Stores the request's destination. What an update leaves out is taken from `before`. */
-async function store(call: Call, before: Destination | undefined): Promise<object> {
+/** Stores the destination that `input` describes in full. */
+async function store(call: Call, before: Destination | undefined, input: Input): Promise<object> {
   const { services } = call;
   const { broker, config, clock, ids } = services;
-  const old = before && { ...summaryOf(services, before), Description: before.value.description };
-  const { name, arn, ...given } = checked({ ...old, ...call.input }, (the) => ({
+  const { name, arn, ...given } = checked(input, (the) => ({
     name: the.text('Name', NAME),
     arn: the.text('ConnectionArn', ConnectionArnShape),
     method: the.text('HttpMethod', ApiDestinationHttpMethodShape),
@@ -102,6 +102,12 @@ async function store(call: Call, before: Destination | undefined): Promise<objec
     : ownerFor(call.client);
   const value = { ...given, owner, id, connection, connectionId, createdAt, modifiedAt: clock.now() };
   const version = before?.version ?? 0;
+  if (
+    before !== undefined &&
+    call.isInProcess === true &&
+    isSameState({ ...before.value, modifiedAt: value.modifiedAt }, value)
+  )
+    return statusOf(services, before);
   await broker.change([{ do: 'put', kind: DESTINATION_KIND, key, value, expected: version }]);
   return statusOf(services, { key, value, version });
 }
@@ -113,11 +119,19 @@ function checkHost(call: Call, endpoint: string): void {
 }
 
 export const createApiDestination = changing('CreateApiDestination', TO_STORE_DESTINATION, (call) =>
-  store(call, undefined),
+  store(call, undefined, call.input),
 );
 
-export const updateApiDestination = changing('UpdateApiDestination', TO_STORE_DESTINATION, (call) =>
-  store(call, namedDestination(call, 'update')),
+/** What the request leaves out stays as it is. */
+export const updateApiDestination = changing('UpdateApiDestination', TO_STORE_DESTINATION, (call) => {
+  const before = namedDestination(call, 'update');
+  const old = { ...summaryOf(call.services, before), Description: before.value.description };
+  return store(call, before, { ...old, ...call.input });
+});
+
+/** What the request leaves out returns to its default. EventBridge has no such operation. */
+export const replaceApiDestination = changing('UpdateApiDestination', TO_STORE_DESTINATION, (call) =>
+  store(call, namedDestination(call, 'update'), call.input),
 );
 
 export const deleteApiDestination = changing(

@@ -13,6 +13,7 @@ import { changing, ownEntries, sees } from '../operation.ts';
 import { CONNECTION_KIND, type ConnectionRecord } from '../../event-model/events/records.ts';
 import { AUTHORIZATION_TYPE, readAuth, shownAuth } from './auth-parameters.ts';
 import { checkEndpointStrictly } from '../strict-checks.ts';
+import { isSameState } from '../../../kit/declared/states.ts';
 
 const CONNECTIONS_MAX = 3_000;
 
@@ -110,6 +111,22 @@ export const updateConnection = changing('UpdateConnection', onConnection('manag
     ...connection,
     value: { ...before, description, authorizationType, ...authorized, modifiedAt: now },
   });
+});
+
+/** Gives a connection exactly this authorization, and no description. EventBridge has no such operation. */
+export const replaceConnection = changing('UpdateConnection', onConnection('manage'), async (call) => {
+  const connection = namedConnection(call, 'update');
+  const authorizationType = checked(call.input, (the) => the.text('AuthorizationType', AUTHORIZATION_TYPE));
+  const auth = readAuth(authorizationType, optionalStructure(call.input, 'AuthParameters') ?? {});
+  const value = { ...connection.value, description: undefined, authorizationType, auth };
+  if (isSameState(value, connection.value)) return;
+  checkEndpointStrictly(
+    call,
+    connectionResource(connection.key),
+    auth.OAuthParameters?.AuthorizationEndpoint,
+  );
+  const now = call.services.clock.now();
+  await store(call, { ...connection, value: { ...value, authorizedAt: now, modifiedAt: now } });
 });
 
 const deauthorizeConnection = changing('DeauthorizeConnection', onConnection('manage'), (call) => {

@@ -5,6 +5,8 @@ import { destinationOf } from '../../event-model/target.ts';
 import type { Namespace } from '../../config/namespace-schema.ts';
 import type { ScheduleSettings, ScheduleTarget } from '../../event-model/scheduler/schedule-input.ts';
 import type { ScheduleDefinition, TargetDefinition } from '../../config/scheduler-schema.ts';
+import { canonicalState } from '../../../kit/declared/states.ts';
+import { configOfKey, namespaceOf } from '../../shared/namespaces.ts';
 
 /** The members of CreateSchedule or UpdateSchedule for a definition. What it leaves out stays as in `current`. */
 export function membersOf(
@@ -32,6 +34,10 @@ export function membersOf(
   };
 }
 
+function defaultRole(accountId: string): string {
+  return `arn:aws:iam::${accountId}:role/scheduler`;
+}
+
 function targetMembers(
   target: TargetDefinition,
   { region, accountId }: Namespace,
@@ -52,7 +58,7 @@ function targetMembers(
     // The parameters that a definition has no fields for stay with their target.
     ...(current?.Arn === Arn && current),
     Arn,
-    RoleArn: current?.RoleArn ?? `arn:aws:iam::${accountId}:role/scheduler`,
+    RoleArn: current?.RoleArn ?? defaultRole(accountId),
     Input: input,
     SqsParameters: messageGroupId === undefined ? undefined : { MessageGroupId: messageGroupId },
     EventBridgeParameters:
@@ -100,4 +106,28 @@ export function definitionOf(config: AwsConfig, group: string, settings: Schedul
     description: settings.Description,
     target,
   };
+}
+
+/** The members of a target that `definitionOf` shows. */
+const DECLARABLE: ReadonlySet<string> = new Set([
+  'Arn',
+  'Input',
+  'SqsParameters',
+  'EventBridgeParameters',
+  'RetryPolicy',
+  'DeadLetterConfig',
+]);
+
+/** The state of a schedule in `group`: its definition, and the settings that only a client can give it. */
+export function scheduleState(config: AwsConfig, group: string, settings: ScheduleSettings): Table {
+  const role = defaultRole(namespaceOf(config, group).accountId);
+  const others = Object.entries(settings.Target).filter(
+    ([member, value]) => !DECLARABLE.has(member) && !(member === 'RoleArn' && value === role),
+  );
+  return canonicalState({
+    ...definitionOf(configOfKey(config, group), group, settings),
+    description: settings.Description || undefined,
+    KmsKeyArn: settings.KmsKeyArn,
+    Target: others.length === 0 ? undefined : Object.fromEntries(others),
+  });
 }

@@ -1,5 +1,5 @@
 import { nameOfKey } from '../../../kit/access/namespaces.ts';
-import type { Actor, ResourceOperations } from '../../../kit/resources/resources.ts';
+import type { Actor } from '../../../kit/resources/resources.ts';
 import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
 import { servicesOfKey } from '../../shared/calls/in-process-call.ts';
 import type { Input } from '../../shared/calls/input.ts';
@@ -9,9 +9,9 @@ import {
   partsOfScheduleKey,
   scheduleKey,
 } from '../../event-model/scheduler/names.ts';
-import { SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
+import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
 import type { Scheduler } from '../scheduler.ts';
-import { membersOf } from './definitions.ts';
+import { membersOf, scheduleState } from './definitions.ts';
 import {
   groupDefinition,
   scheduleDefinition,
@@ -20,6 +20,14 @@ import {
 } from '../../config/scheduler-schema.ts';
 import { runServiceOperation } from '../../event-model/checked-calls.ts';
 import type { AwsContext } from '../../shared/context.ts';
+import { isSameState } from '../../../kit/declared/states.ts';
+import { readSettings } from '../../event-model/scheduler/schedule-input.ts';
+import {
+  keepsOwner,
+  onlyIfEmpty,
+  stillInUse,
+  type ConformingOperations,
+} from '../../shared/calls/conforming.ts';
 
 export interface SchedulerContext extends AwsContext {
   /** Loads Scheduler's code at the first call. */
@@ -39,11 +47,21 @@ async function run(
   return runServiceOperation(servicesOfKey(services, group), actor, operation, input);
 }
 
-export function groupOperations(services: SchedulerContext): ResourceOperations<GroupDefinition> {
-  const { config } = services;
+export function groupOperations(services: SchedulerContext): ConformingOperations<GroupDefinition> {
+  const { broker, config } = services;
   const idOf = (group: GroupDefinition): string => keyOf(config, group.name, group);
   const tagsOf = ({ tags = {} }: GroupDefinition): object[] =>
     Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
+  const conform = async (actor: Actor, group: string, definition: GroupDefinition): Promise<void> => {
+    const { tags = {} } = definition;
+    const current = findGroup(broker.registry, group)?.value.tags ?? {};
+    const ResourceArn = groupArn(config, group);
+    const TagKeys = Object.keys(current).filter((key) => !Object.hasOwn(tags, key));
+    if (TagKeys.length > 0)
+      await run(services, { ...actor, group }, 'UntagResource', { ResourceArn, TagKeys });
+    if (Object.entries(tags).some(([key, value]) => current[key] !== value))
+      await run(services, { ...actor, group }, 'TagResource', { ResourceArn, Tags: tagsOf(definition) });
+  };
   return {
     schema: groupDefinition,
     keyFields: ['name', 'region', 'accountId'],
@@ -59,10 +77,22 @@ export function groupOperations(services: SchedulerContext): ResourceOperations<
     },
     delete: (actor, { id }) =>
       run(services, { ...actor, group: id }, 'DeleteScheduleGroup', { Name: nameOfKey(id) }),
+    conform,
+    async remove(actor, id, ifEmpty) {
+      const name = nameOfKey(id);
+      if (name === DEFAULT_GROUP) return conform(actor, id, { name });
+      const [schedule] = broker.registry.scan(SCHEDULE_KIND, '', scheduleKey(id, ''));
+      if (ifEmpty && schedule !== undefined) throw stillInUse(`schedule group '${id}'`, 'schedules');
+      const deletion = onlyIfEmpty(
+        (await services.scheduler()).operations.DeleteScheduleGroup,
+        () => ifEmpty,
+      );
+      return runServiceOperation(servicesOfKey(services, id), actor, deletion, { Name: name });
+    },
   };
 }
 
-export function scheduleOperations(services: SchedulerContext): ResourceOperations<ScheduleDefinition> {
+export function scheduleOperations(services: SchedulerContext): ConformingOperations<ScheduleDefinition> {
   const { config, broker } = services;
   const idOf = (definition: ScheduleDefinition): string =>
     scheduleKey(keyOf(config, definition.group ?? DEFAULT_GROUP, definition), definition.name);
@@ -87,6 +117,17 @@ export function scheduleOperations(services: SchedulerContext): ResourceOperatio
     idOf,
     create: (actor, definition) => change(actor, idOf(definition), 'CreateSchedule', definition),
     update: (actor, id, definition) => change(actor, id, 'UpdateSchedule', definition),
+    async conform(actor, id, definition) {
+      const { group, name } = partsOfScheduleKey(id);
+      const current = broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, id)?.value;
+      const members = membersOf(definition, namespaceOf(config, group));
+      const wanted = scheduleState(config, group, readSettings(members));
+      const isSame =
+        current !== undefined && isSameState(wanted, scheduleState(config, group, current.settings));
+      if (isSame && keepsOwner(actor, current.owner)) return;
+      const input = { ...members, Name: name, GroupName: nameOfKey(group) };
+      await run(services, { ...actor, group }, 'UpdateSchedule', input);
+    },
     delete: (actor, { id }) => change(actor, id, 'DeleteSchedule'),
   };
 }

@@ -1,0 +1,73 @@
+// EventBridge's resources for the reconciler. Reading them loads none of EventBridge's operations.
+import { requireNeeds } from '../../../kit/access/declarations.ts';
+import { collectionKind } from '../../../kit/declared/collection-kinds.ts';
+import type { DeclaredKind, Present } from '../../../kit/declared/declared-kinds.ts';
+import { linkTo, type ConnectorResources, type ResourceLink } from '../../../kit/resources/resources.ts';
+import { busChannel, isDefaultBus, partsOfRuleKey } from '../../event-model/events/names.ts';
+import {
+  ARCHIVE_KIND,
+  BUS_KIND,
+  CONNECTION_KIND,
+  DESTINATION_KIND,
+  RULE_KIND,
+  type ArchiveRecord,
+  type BusRecord,
+  type ConnectionRecord,
+  type DestinationRecord,
+  type RuleRecord,
+} from '../../event-model/events/records.ts';
+import { ruleNeeds } from '../../event-model/events/rule-access.ts';
+import type { EventsContext } from '../context.ts';
+import { eventOperations } from './declarations.ts';
+import { archiveState, busState, destinationState, ruleState } from './states.ts';
+
+/** The default bus exists without being stored, and is never removed. */
+export function withoutDefaultBus(links: readonly ResourceLink[]): readonly ResourceLink[] {
+  return links.filter(({ kind, id }) => kind !== 'eventbridge-bus' || !isDefaultBus(id));
+}
+
+export function eventKinds(resources: ConnectorResources, services: EventsContext): readonly DeclaredKind[] {
+  const { broker, config } = services;
+  const operations = eventOperations(services);
+  const kindOf = <T>(
+    kind: keyof typeof operations,
+    registryKind: string,
+    present: (key: string, record: T, usual: Present) => Partial<Present>,
+  ): DeclaredKind =>
+    collectionKind(resources, kind, {
+      ...operations[kind],
+      present({ id }, usual) {
+        const entry = broker.registry.get<T>(registryKind, id);
+        return entry === undefined ? {} : present(id, entry.value, usual);
+      },
+    });
+  return [
+    kindOf<BusRecord>('eventbridge-bus', BUS_KIND, (key, record) => ({
+      state: busState(record),
+      // The queue has the pending deliveries of all rules of the bus. They are finished even if their rule is removed.
+      queues: isDefaultBus(key) ? [] : [busChannel(key)],
+    })),
+    kindOf<DestinationRecord>('eventbridge-destination', DESTINATION_KIND, (key, record) => {
+      const connection = broker.registry.get<ConnectionRecord>(CONNECTION_KIND, record.connection)?.value;
+      const isOwn = connection?.id === record.connectionId;
+      return { state: destinationState(key, record, isOwn ? connection : undefined) };
+    }),
+    kindOf<RuleRecord>('eventbridge-rule', RULE_KIND, (key, record, { links }) => {
+      const { bus, name } = partsOfRuleKey(key);
+      return {
+        name: `${bus}/${name}`,
+        state: ruleState(config, key, record),
+        links: withoutDefaultBus(links),
+        requireControl: (client) =>
+          void requireNeeds(client, () => ruleNeeds(services, client, key, true), key),
+      };
+    }),
+    kindOf<ArchiveRecord>('eventbridge-archive', ARCHIVE_KIND, (_key, record) => ({
+      state: archiveState(record),
+      links: withoutDefaultBus(linkTo('source', 'eventbridge-bus', record.bus)),
+      isStore: true,
+      isVisibleTo: (client) => client.sees('queue', busChannel(record.bus)),
+      requireControl: (client) => client.require('queue', 'manage', busChannel(record.bus)),
+    })),
+  ];
+}
