@@ -1,3 +1,4 @@
+import { declarationsBody } from '../../src/ops/api/resources/declaration-routes.ts';
 import * as v from 'valibot';
 import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.ts';
 import {
@@ -9,6 +10,13 @@ import {
   topologyQuery,
 } from '../../src/ops/api/resources/resource-routes.ts';
 import { fromShape, query, type Topic } from './schema.ts';
+
+const RUN_DESCRIPTION = 'While the answer has no `result`, ask again with its `id`.';
+const DECLARATIONS_BODY = fromShape(declarationsBody, {
+  files:
+    'Each has the `name` under which its resources are remembered, and `lists`: the entries of each setting that declares resources, by its key, such as `connectors.aws.queues`. A `path` tells two files of one name apart.',
+  prune: 'Also remove and replace what holds messages.',
+});
 
 export const RESOURCES: Topic = {
   name: 'Resources',
@@ -69,6 +77,28 @@ export const RESOURCES: Topic = {
       summary: "Delete a queue's ready and delayed messages, or the records of a topic with partitions",
       body: fromShape(purgeBody, { inFlight: 'Also the messages in flight.' }),
       responses: { 200: ['Purged.', 'PurgeResult'] },
+      errors: [404],
+    },
+    'POST /api/v1/declarations/plan': {
+      id: 'planDeclarations',
+      summary: 'Show what applying files would create, change and remove',
+      description: RUN_DESCRIPTION,
+      body: DECLARATIONS_BODY,
+      responses: { 200: ['The progress or the result.', 'DeclarationRun'] },
+    },
+    'POST /api/v1/declarations/apply': {
+      id: 'applyDeclarations',
+      summary: 'Make the resources what files declare',
+      description: `${RUN_DESCRIPTION} It uses the caller's rights, and changes nothing if any step would be refused.`,
+      body: DECLARATIONS_BODY,
+      responses: { 200: ['The progress or the result.', 'DeclarationRun'] },
+    },
+    'GET /api/v1/declarations/runs/{id}': {
+      id: 'getDeclarationRun',
+      summary: 'Wait for the result of a plan or an apply',
+      description:
+        'It waits for half a second. A result is given once, and only to the user who began the run.',
+      responses: { 200: ['The progress or the result.', 'DeclarationRun'] },
       errors: [404],
     },
     'POST /api/v1/migrations/{product}/{step}': {

@@ -13,6 +13,7 @@ import type { Phase } from '../ops/health.ts';
 import type { TestApi } from '../ops/test-api/test-api.ts';
 import type { ConfigWatch } from './reload/config-watch.ts';
 import type { Config } from './settings.ts';
+import type { DeclarationSource } from './sources/declaration-sources.ts';
 
 export interface RunningBroker {
   readonly broker: OwnBroker;
@@ -53,6 +54,8 @@ export interface InstanceParts {
   readonly isPatient?: boolean;
   /** The same object for all instances of one process, so that a node which has served is never refused when it joins again. */
   readonly passedCheck?: PassedCheck;
+  /** Which file has given each declaration, unless `configWatch` says so. Absent: all count as those of the environment. */
+  readonly declarationSources?: readonly DeclarationSource[] | undefined;
   /** Absent if the configuration comes from a program. */
   readonly configWatch?: ConfigWatch;
   /** Wait for NATS at the first start too. By default an unreachable NATS is an error, because a library's caller sees no log. */
@@ -63,9 +66,9 @@ export interface InstanceParts {
   readonly onStopRequest?: () => void;
 }
 
-/** Has the fingerprint of a cluster node's configuration once its declarations have passed their check. */
+/** Remembers that a cluster node's declarations have passed their check. */
 export interface PassedCheck {
-  fingerprint?: string;
+  hasPassed?: boolean;
 }
 
 /** A broker that has not started yet. `stop` may be called at any time. */

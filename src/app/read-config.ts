@@ -55,6 +55,8 @@ export interface ConfigInput {
   readonly isPrivate?: boolean;
   /** A private broker opens the ports of the dev profile, and not free ones. */
   readonly standardPorts?: boolean;
+  /** Only the files count, with the variables that they name. */
+  readonly isFilesOnly?: boolean;
   /** The command works on the store, and opens no port. */
   readonly isOffline?: boolean;
 }
@@ -67,7 +69,7 @@ export interface LoadedConfig extends Loaded<Config> {
 /** Loads the configuration. Precedence: flags, environment, files, imports, defaults. Rejects with ConfigError. */
 export async function readConfig(input: ConfigInput): Promise<LoadedConfig> {
   const { isPrivate = false } = input;
-  const environment = isPrivate ? {} : input.environment;
+  const environment = isPrivate || input.isFilesOnly === true ? {} : input.environment;
   const choice = input.only && chooseProtocols(input.only, configOfSources([]));
   if (choice !== undefined && choice.problems.length > 0)
     throw new ConfigError(choice.problems.map((problem) => `--only: ${problem}`));
@@ -120,7 +122,7 @@ export async function readConfig(input: ConfigInput): Promise<LoadedConfig> {
     ...disagreeingNames([...sources, ...files.map(({ source }) => source), ...profile], loaded.config),
     ...aliases.warnings,
     ...unsupported.warnings,
-    ...(isPrivate ? [] : volumeWarnings(loaded.config, readMounts())),
+    ...(isPrivate || input.isFilesOnly === true ? [] : volumeWarnings(loaded.config, readMounts())),
     ...foreign.warnings,
     ...(choice?.notes ?? []).map((note) => `--only: ${note}`),
     ...unusedDeclarations(loaded.config),

@@ -1,6 +1,5 @@
 import { realTime } from '../base/clock.ts';
 import type { Address } from '../connectors/kit/connector.ts';
-import { applyOrFail } from '../connectors/kit/declaration-steps.ts';
 import type { InitProgress, InitScript } from '../connectors/kit/lifetime.ts';
 import { openBroker, type OpenBroker } from '../core/broker.ts';
 import type { OwnBroker } from '../core/own-broker.ts';
@@ -16,7 +15,7 @@ import { coreLimits } from './core-limits.ts';
 import { started, type Instance, type InstanceParts, type RunningBroker } from './instance.ts';
 import { recordFeatures } from './store/features.ts';
 import { isNewStore, openJournal } from './store/journal.ts';
-import { hasDeclarations } from './serving/connectors.ts';
+import { ledBroker } from './serving/led-broker.ts';
 import { Lifecycle, type Stage } from './serving/lifecycle.ts';
 import type { ApiSources } from './serving/api-port.ts';
 import { Serving } from './serving/serving.ts';
@@ -34,6 +33,7 @@ export class SingleNodeRoot implements Instance, RunningBroker {
   readonly #stopping = new AbortController();
   #journal: Journal | undefined;
   #broker: OpenBroker | undefined;
+  #definitions = (): Definitions => NO_DEFINITIONS;
   #hasStoredData = false;
   #isNewStore = false;
 
@@ -56,7 +56,11 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         this.#brokerStage(),
         serving.testApiStage(() => ({ broker: started(this.#broker), hasStoredData: this.#hasStoredData })),
         serving.connectorsStage(
-          () => serving.startWithRoutes(() => serving.startConnectors()),
+          () =>
+            serving.lead(
+              () => serving.startConnectors(),
+              () => ledBroker(parts, serving, this.#definitions),
+            ),
           () => this.#broker,
         ),
         serving.apiStage(() => this.#apiSources()),
@@ -151,9 +155,8 @@ export class SingleNodeRoot implements Instance, RunningBroker {
     return {
       name: 'broker',
       start: async () => {
-        let definitions = (): Definitions => NO_DEFINITIONS;
         this.#broker = await openBroker({
-          beforeReplay: (read) => (definitions = read),
+          beforeReplay: (read) => (this.#definitions = read),
           journal: started(this.#journal),
           clock: this.#serving.clock,
           ids,
@@ -172,20 +175,11 @@ export class SingleNodeRoot implements Instance, RunningBroker {
           signal: this.#stopping.signal,
         });
         await this.#serving.security.recordIsolation(this.#broker, this.#isNewStore ? 'new' : 'used');
-        await this.#rehearse(definitions);
         this.#serving.serve(this.#broker);
         await this.#serving.security.recordDeclaredUsers(this.#broker);
-        await this.#serving.memory.whileStarting(() => this.#serving.setAliases());
       },
       stop: async () => this.#broker?.close(),
     };
-  }
-
-  /** Applies the declarations to a copy first, so that a start which fails for one of them has applied none. */
-  async #rehearse(definitions: () => Definitions): Promise<void> {
-    if (this.config.store.engine === 'memory' || !hasDeclarations(this.config)) return;
-    const { rehearse } = await import('./serving/rehearsal.ts');
-    await rehearse({ ...this.#parts, definitions: definitions(), hasSurvivors: false }, applyOrFail);
   }
 
   /** Runs when every port is open. The broker reports that it is ready only afterwards. */

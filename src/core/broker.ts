@@ -12,7 +12,7 @@ export async function openBroker(options: BrokerOptions): Promise<OpenBroker> {
   const { journal, afterReplay } = options;
   const life = new BrokerLife(options);
   try {
-    if (options.definitions !== undefined) loadDefinitions(life, options.definitions);
+    if (options.definitions !== undefined) await loadDefinitions(life, options.definitions);
     options.beforeReplay?.(() => followedDefinitions(life, journal));
     await life.recover(
       options.peerPartitions === undefined ? undefined : await loadOutboxRouter(),

@@ -21,6 +21,10 @@ const MODULES: readonly CommandModule[] = [
   { names: ['exec'], load: async () => (await import('./exec/command.ts')).execCommand },
   { names: ['serve'], load: async () => (await import('./broker/serve.ts')).serveCommand },
   { names: ['config'], load: async () => (await import('./broker/config.ts')).configCommand },
+  {
+    names: ['plan', 'apply'],
+    load: async () => (await import('./resources/declarations.ts')).declarationCommands,
+  },
   { names: ['import'], load: async () => (await import('./broker/import.ts')).importCommand },
   { names: ['migrate'], load: async () => (await import('./broker/migrate.ts')).migrateCommand },
   { names: ['store'], load: async () => (await import('./store/store.ts')).storeCommand },

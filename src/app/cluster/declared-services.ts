@@ -8,6 +8,7 @@ export async function declaredServices(): Promise<readonly ServiceName[]> {
     import('../../cluster/facade/services.ts'),
     import('../../ops/services.ts'),
     import('../../ops/resources/services.ts'),
+    import('../../ops/declarations/services.ts'),
     ...CONNECTORS.flatMap((connector) => connector.loadServices?.() ?? []),
   ]);
   return modules.flatMap(servicesIn);

@@ -28,7 +28,7 @@ import { createJournalCache } from './journal-cache.ts';
 import { requirePartitions } from './partition-count.ts';
 import { natsFileExpiries } from './nats-files.ts';
 import { nodeBusOf } from './node-bus.ts';
-import type { SkippedDeclarations } from './skipped-declarations.ts';
+import { skippedStatus } from './skipped-declarations.ts';
 import type { StandbyListeners } from './standby/listeners.ts';
 import type { Admit } from './standby/options.ts';
 import { waitToJoin } from './wait-to-join.ts';
@@ -41,7 +41,6 @@ const RESTART_KEYS_MAX = 10;
 type MembershipParts = InstanceParts & {
   readonly serving: Serving;
   readonly election: ControllerElection;
-  readonly skipped: SkippedDeclarations;
   readonly about: () => MemberAbout;
 };
 
@@ -84,7 +83,7 @@ export class Membership {
     const { leadership } = this.#parts.election;
     const { clusterId } = this.cluster.inventory;
     const members = this.cluster.coordinator.members();
-    const skippedDeclarations = this.#parts.skipped.status(this.#id, members);
+    const skippedDeclarations = skippedStatus(this.#parts.serving.declarations.skipped, this.#id, members);
     return {
       ...(clusterId !== 0 && { id: formatClusterId(clusterId) }),
       node: this.#id,

@@ -19,7 +19,7 @@ import type { Definitions } from '../../core/recovery/definitions.ts';
 import type { OwnBroker } from '../../core/own-broker.ts';
 import type { Placement } from '../../core/ports/placement.ts';
 import type { Phase } from '../../ops/health.ts';
-import { registerControllerTranslators, runsOnController, isShared } from '../serving/connectors.ts';
+import { registerControllerTranslators, runsOnController } from '../serving/connectors.ts';
 import {
   started,
   TakeOverFailed,
@@ -43,10 +43,11 @@ import {
 } from './departure.ts';
 import { withInterimProbes } from './interim-probes.ts';
 import { Membership } from './membership.ts';
-import { NodeDeclarations } from './node-declarations.ts';
 import { requirePartitions } from './partition-count.ts';
 import { SelfChecks } from './self-checks.ts';
-import { SkippedDeclarations } from './skipped-declarations.ts';
+import { aboutSkipped } from './skipped-declarations.ts';
+import { checkDeclarations } from './declaration-check.ts';
+import { ledBroker } from '../serving/led-broker.ts';
 
 /** How often a starting node checks whether it can go on. */
 const POLL_MS = 20;
@@ -65,7 +66,6 @@ export class ClusterRoot implements Instance, RunningBroker {
   readonly #election: ControllerElection;
   readonly #membership: Membership;
   readonly #checks: SelfChecks;
-  readonly #declarations: NodeDeclarations;
   readonly #life: Lifecycle;
   /** Only with one partition: reads the definitions of this node's latest replica. */
   #replayed: (() => Definitions) | undefined;
@@ -91,14 +91,10 @@ export class ClusterRoot implements Instance, RunningBroker {
       led: () => this.#node?.own.all() ?? (this.#controller === undefined ? [] : [this.#controller]),
       partitionCount: () => this.#node?.partitionCount ?? 1,
     };
-    const skipped = new SkippedDeclarations({
+    serving.declarations.cluster = {
       leads: () => this.#stopping === undefined && this.#election.leadership?.held === true,
-      changed: () => this.#membership.cluster.coordinator.announce(),
-      clock,
-      log,
-    });
-    serving.applyDeclarations = skipped.apply;
-    this.#declarations = new NodeDeclarations(parts, skipped);
+      onSkippedChange: () => this.#membership.cluster.coordinator.announce(),
+    };
     const election = new ControllerElection({
       isGateway: config.nats.gateway,
       mayLead: checks.mayLead,
@@ -107,12 +103,12 @@ export class ClusterRoot implements Instance, RunningBroker {
     const about = (): MemberAbout => ({
       ...election.about(),
       ...checks.about(),
-      ...skipped.about(),
+      ...aboutSkipped(serving.declarations.skipped),
       ...this.#membership.about(),
       ...this.#node?.about(),
       ...this.#aboutEndpoints(),
     });
-    const membership = new Membership({ ...parts, clock, log, serving, election, skipped, about });
+    const membership = new Membership({ ...parts, clock, log, serving, election, about });
     this.config = config;
     this.#parts = parts;
     this.#clock = clock;
@@ -320,7 +316,6 @@ export class ClusterRoot implements Instance, RunningBroker {
       },
       stop: async () => {
         this.#election.cancel();
-        this.#declarations.skipped.stop();
         await this.#awaitConnectors(this.#takingOver).catch(() => undefined);
         if (this.#node !== undefined) await this.#node.close();
         else if (this.#controller !== undefined)
@@ -337,6 +332,7 @@ export class ClusterRoot implements Instance, RunningBroker {
     if (node === undefined) {
       await this.#until(() => this.#election.hasPresentState);
       await this.#checkAsLeader(started(this.#replayed)());
+      this.#serving.declarations.follow();
       await Promise.race([this.#election.leading, this.#election.failed]);
       return (this.#takingOver = this.#takeOver());
     }
@@ -361,7 +357,7 @@ export class ClusterRoot implements Instance, RunningBroker {
   async #checkAsLeader(definitions: Definitions): Promise<void> {
     const { coordinator } = this.#membership.cluster;
     this.#serving.security.requireUsersEnforced(definitions.records);
-    await this.#declarations.check(coordinator, definitions);
+    await checkDeclarations(this.#parts, coordinator, definitions);
     this.#isChecked = true;
     coordinator.announce();
   }
@@ -388,21 +384,19 @@ export class ClusterRoot implements Instance, RunningBroker {
       this.#membership.hasFoundNewCluster && broker.queues('').length + broker.logs('').length === 0;
     await serving.security.recordIsolation(broker, isNew ? 'new' : 'used');
     await serving.security.recordDeclaredUsers(broker);
-    await serving.setAliases();
     await this.#membership.releasePorts();
-    // The clients that have waited for this node must not publish before the declared routes exist.
-    const hasRoutes = this.config.routes.length > 0;
-    await serving.startWithRoutes(async () => {
-      // MQTT's bridge needs the exchange that AMQP declares.
-      await serving.lead(isShared);
-      await serving.startConnectors((name) => node === undefined || runsOnController(name));
-      if (node === undefined) return;
-      node.lead();
-      await serving.lead();
-      if (!hasRoutes) this.#membership.acceptForwarded();
-    });
-    if (node !== undefined && hasRoutes) this.#membership.acceptForwarded();
-    await this.#declarations.onApplied((node ?? controller).broker);
+    const definitions = (): Definitions =>
+      node === undefined ? started(this.#replayed)() : definitionsInCatalog(node.access.catalog);
+    await serving.lead(
+      async () => {
+        await serving.takeOver();
+        await serving.startConnectors((name) => node === undefined || runsOnController(name));
+        node?.lead();
+      },
+      () => ledBroker(this.#parts, serving, definitions),
+    );
+    // The clients that have waited for this node must not publish before the declared resources exist.
+    if (node !== undefined) this.#membership.acceptForwarded();
   }
 
   /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */
@@ -416,7 +410,10 @@ export class ClusterRoot implements Instance, RunningBroker {
           membership.acceptForwarded();
           return;
         }
-        if (!this.config.nats.gateway) node.takePartitions();
+        if (!this.config.nats.gateway) {
+          node.takePartitions();
+          this.#serving.declarations.follow();
+        }
         this.#takingOver = this.#takeOver();
         this.#takingOver.catch(() => undefined);
         await this.#until(() => node.access.isController || membership.standbyAddresses !== undefined);

@@ -1,14 +1,19 @@
-// Notices changes of the configuration's files. The declared users and the protocols' own lists take effect, and everything else is reported as needing a restart.
+// Notices changes of the configuration's files. The declarations, the users and the protocols' own lists take effect, and everything else is reported as needing a restart.
 import { isDeepStrictEqual } from 'node:util';
 import type { Log } from '../../base/log.ts';
 import type { DeclaredUser } from '../../ops/config/users.ts';
 import type { LoadedConfig } from '../read-config.ts';
-import { enabledConnectors, valueAt } from '../serving/connectors.ts';
+import { declaringKeys } from '../sources/declaration-files.ts';
+import { DESCRIPTORS, enabledConnectors, valueAt } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import type { DeclarationSource } from '../sources/declaration-sources.ts';
 import { digestOfPath, isReadOnce } from './file-digest.ts';
 
 const USERS_KEY = 'authentication.users';
+const APPLIED_KEYS = [
+  ...declaringKeys(DESCRIPTORS),
+  ...DESCRIPTORS.flatMap(({ declared }) => declared.fileKeys ?? []),
+];
 
 /** Where a configuration comes from. */
 export interface ConfigFiles {
@@ -16,13 +21,6 @@ export interface ConfigFiles {
   readonly paths: readonly string[];
   /** Reads the configuration with the process's flags and variables. Rejects if it is invalid. */
   readonly read: () => Promise<LoadedConfig>;
-}
-
-/** A file that a connector reads only when it starts. */
-interface StartFile {
-  readonly key: string;
-  readonly path: string;
-  readonly digest: string;
 }
 
 /** One watch serves all instances of a process, so that a node which joins its cluster again keeps the latest users. */
@@ -35,12 +33,17 @@ export class ConfigWatch {
   latest: Config;
   /** The sources of `latest`. */
   latestSources: readonly DeclarationSource[];
+  /** Rises with each change of the files, and of those that their declarations name. */
+  version = 0;
+  /** When `latest` was read, in Unix ms. */
+  readAt = Date.now();
   /** The keys of the settings whose changes wait for a restart. */
   restartNeeded: readonly string[] = [];
   readonly #files: ConfigFiles;
-  readonly #startFiles: readonly StartFile[];
   /** Of the last valid configuration. */
   #digest: string;
+  /** Of the files that its declarations name. */
+  #namedDigest: string;
   #changedSettings: readonly string[] = [];
   #lastCheck: Promise<unknown> = Promise.resolve();
 
@@ -50,37 +53,33 @@ export class ConfigWatch {
     const files = isPiped ? { ...given, paths: [] } : given;
     const digest = await digestOfAll(files.paths);
     const loaded = await files.read();
-    const { config } = loaded;
-    const named = enabledConnectors(config).flatMap(
-      ({ filesReadAtStart }) => filesReadAtStart?.(config) ?? [],
-    );
-    const startFiles: StartFile[] = [];
-    for (const file of named) startFiles.push({ ...file, digest: await digestOfPath(file.path) });
-    return new ConfigWatch(loaded, files, digest, startFiles);
+    return new ConfigWatch(loaded, files, digest, await digestOfAll(namedPaths(loaded.config)));
   }
 
-  private constructor(
-    loaded: LoadedConfig,
-    files: ConfigFiles,
-    digest: string,
-    startFiles: readonly StartFile[],
-  ) {
+  private constructor(loaded: LoadedConfig, files: ConfigFiles, digest: string, namedDigest: string) {
     this.loaded = loaded;
     this.users = loaded.config.authentication.users;
     this.latest = loaded.config;
     this.latestSources = loaded.sources;
     this.#files = files;
     this.#digest = digest;
-    this.#startFiles = startFiles;
+    this.#namedDigest = namedDigest;
   }
 
   get hasFiles(): boolean {
-    return this.#files.paths.length + this.#startFiles.length > 0;
+    return this.#files.paths.length + namedPaths(this.latest).length > 0;
   }
 
   /** Updates `users`, `latest` and `restartNeeded`. Rejects, and keeps the users, if the configuration is invalid or `checkUsers` throws. */
   check(checkUsers: (users: readonly DeclaredUser[]) => void, log: Log): Promise<void> {
-    const check = this.#lastCheck.then(() => this.#readSettings(checkUsers).finally(() => this.#report(log)));
+    const check = this.#lastCheck
+      .then(() => this.#readSettings(checkUsers))
+      .then(async () => {
+        this.#report(log);
+        const namedDigest = await digestOfAll(namedPaths(this.latest));
+        if (namedDigest !== this.#namedDigest) this.version++;
+        this.#namedDigest = namedDigest;
+      });
     this.#lastCheck = check.catch(() => undefined);
     return check;
   }
@@ -97,6 +96,8 @@ export class ConfigWatch {
     this.#digest = digest;
     this.latest = fresh;
     this.latestSources = sources;
+    this.version++;
+    this.readAt = Date.now();
     // The first and the last entry of a list decide whether its protocol asks for a login, which only a start changes.
     const takenKeys = enabledConnectors(this.loaded.config).flatMap(({ login }) =>
       login !== undefined && [this.loaded.config, fresh].every((one) => login.listed(one).length > 0)
@@ -107,23 +108,20 @@ export class ConfigWatch {
       key === USERS_KEY
         ? !isDeepStrictEqual(this.users, users)
         : !takenKeys.includes(key) &&
+          !APPLIED_KEYS.includes(key) &&
           !isDeepStrictEqual(valueAt(this.loaded.config, path), valueAt(fresh, path)),
     ).map(({ key }) => key);
   }
 
-  async #report(log: Log): Promise<void> {
-    const keys = new Set(this.#changedSettings);
-    for (const { key, path, digest } of this.#startFiles)
-      if ((await digestOfPath(path)) !== digest) keys.add(key);
-    const settings = [...keys];
+  #report(log: Log): void {
+    const settings = this.#changedSettings;
     if (isDeepStrictEqual(settings, this.restartNeeded)) return;
     this.restartNeeded = settings;
     if (settings.length === 0) log.info('The configuration is again the one in use, so no restart is needed');
     else
-      log.warn(
-        `These settings, or the files that they name, have changed and need a restart to take effect: ${settings.join(', ')}`,
-        { settings },
-      );
+      log.warn(`These settings have changed and need a restart to take effect: ${settings.join(', ')}`, {
+        settings,
+      });
   }
 }
 
@@ -131,4 +129,8 @@ async function digestOfAll(paths: readonly string[]): Promise<string> {
   const digests: string[] = [];
   for (const path of paths) digests.push(await digestOfPath(path));
   return digests.join();
+}
+
+function namedPaths(config: Config): readonly string[] {
+  return enabledConnectors(config).flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
 }

@@ -1,4 +1,4 @@
-// Applies the users and the protocols' own lists of a changed configuration to a running broker.
+// Applies the users, the protocols' own lists and the declarations of a changed configuration to a running broker.
 import type { Broker } from '../../core/broker-api.ts';
 import { describeUserChanges } from '../../ops/security/change-audit.ts';
 import type { Security } from '../../ops/security/security.ts';
@@ -8,6 +8,8 @@ import type { ConnectorCredentials } from '../serving/credentials.ts';
 interface Parts extends Pick<InstanceParts, 'configWatch' | 'config' | 'log'> {
   readonly security: Security;
   readonly credentials: ConnectorCredentials;
+  /** Applies the declarations of `configWatch.latest`, unless they are as before. */
+  readonly declare: () => Promise<void>;
   /** Undefined until the store is open. */
   readonly broker: () => Broker | undefined;
 }
@@ -19,11 +21,12 @@ export function followConfig({
   log,
   security,
   credentials,
+  declare,
   broker,
 }: Parts): void {
   if (watch?.hasFiles !== true) return;
   // A node that joins its cluster again begins with what it had last.
-  let { users } = watch;
+  let { users, version: declaredAt } = watch;
   security.redeclareUsers(users);
   credentials.replaceLists(watch.latest);
   const refresh = async (): Promise<boolean> => {
@@ -40,6 +43,11 @@ export function followConfig({
       security.warnOfHiddenUsers(served);
       security.warnOfListedStrangers();
       await security.recordDeclaredUsers(served);
+    }
+    if (declaredAt !== watch.version) {
+      const { version } = watch;
+      await declare();
+      declaredAt = version;
     }
     return hasChanged;
   };

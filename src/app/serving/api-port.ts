@@ -13,6 +13,7 @@ import type { StrictMode } from '../../core/strict/strict-mode.ts';
 import type { SecuritySource } from '../../ops/api/security/security.ts';
 import { createApiServer, type ApiServer } from '../../ops/api/server.ts';
 import type { Backups } from '../../ops/backup/backups.ts';
+import type { DeclarationHost } from '../../ops/declarations/host.ts';
 import type { Readiness } from '../../ops/health.ts';
 import { createMetrics, type MetricsSources } from '../../ops/metrics.ts';
 import type { NodeBus } from '../../core/ports/node-bus.ts';
@@ -47,6 +48,7 @@ interface ServingNode {
   readonly events: MessageEvents;
   readonly traces: Traces;
   readonly backups: Backups;
+  readonly declarations: DeclarationHost;
   readonly memory: MemoryAccount;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
@@ -84,6 +86,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     resourceAlarm: () => sources.stats().resourceAlarm,
     connectors: parts.running,
     routes: parts.routes,
+    declarations: node.declarations,
     bus: parts.bus,
     events,
     memory,

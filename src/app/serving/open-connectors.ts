@@ -3,7 +3,6 @@ import { createClients } from '../../connectors/kit/access/clients.ts';
 import type { CredentialList } from '../../connectors/kit/access/credential-list.ts';
 import type { Connector, ConnectorContext } from '../../connectors/kit/connector.ts';
 import { installHooks, type HookTargets } from '../../connectors/kit/core-hooks.ts';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
 import type { Config } from '../settings.ts';
 import {
   CHANNELS,
@@ -19,7 +18,6 @@ import { HostedConnector } from '../../connectors/kit/hosting/hosted-connector.t
 export type ConnectorHost = HookTargets &
   Omit<ConnectorContext, 'ownBroker' | 'clients' | 'prefixOf' | 'credentials' | 'requireQueueName'> & {
     readonly credentialsOf: (connector: Descriptor) => CredentialList;
-    readonly applyDeclarations: ApplyDeclarations;
   };
 
 /** Lets the topics of the `wanted` connectors that are disabled reach their subscriptions. */
@@ -40,7 +38,7 @@ export async function openConnector(
   host: ConnectorHost,
 ): Promise<Connector> {
   const { name, channels, code } = descriptor;
-  const { broker, gate, applyDeclarations, credentialsOf, ...shared } = host;
+  const { broker, gate, credentialsOf, ...shared } = host;
   const context: ConnectorContext = {
     ...shared,
     ownBroker: broker,
@@ -70,7 +68,6 @@ export async function openConnector(
     isNeededAtStart: code.hasDeclarations(config) || isBridged || isCalledByPeers,
     leadsAtStart: !isPartitioned || descriptor.runsOn === 'controller',
     load: () => code.load(config, isPartitioned),
-    applyDeclarations,
     install: (hooks) => installHooks(host, hooks, channels),
     installTranslators: async () => registerTranslators(broker, await descriptor.loadStored()),
     announce: (address) => descriptor.announce?.(config, address, context.log),

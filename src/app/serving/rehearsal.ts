@@ -1,68 +1,70 @@
-// Checks a configuration by running the code of a start on a scratch broker in memory (ADR-0102).
+// The scratch broker: the product's own code on a copy of the definitions in memory, on which declarations are tried (ADR-0102).
 import { SystemClock, type Clock } from '../../base/clock.ts';
 import { SystemIds } from '../../base/ids.ts';
 import { silentLog, type Log } from '../../base/log.ts';
-import type { ApplyDeclarations, DeclarationStep } from '../../connectors/kit/declaration-steps.ts';
 import { openBroker, type OpenBroker } from '../../core/broker.ts';
-import { describeError } from '../../core/errors.ts';
 import { LOCAL_PLACEMENT, type Placement } from '../../core/ports/placement.ts';
 import type { Definitions } from '../../core/recovery/definitions.ts';
 import { createMemoryJournal } from '../../journal/memory/index.ts';
+import type { Applied } from '../../ops/declarations/reconciler.ts';
+import type { Target } from '../../ops/declarations/types.ts';
 import { coreLimits } from '../core-limits.ts';
 import type { InstanceParts } from '../instance.ts';
 import { enabledConnectors } from './connectors.ts';
+import { readNodeConfiguration } from './declarations.ts';
 import { plannedListeners } from './listeners.ts';
 import { Serving } from './serving.ts';
 
 /** A `Supervisor` runs only the workers whose source its node owns. So no route, shovel, push or trigger runs here. */
 const WITHOUT_WORKERS: Placement = { ...LOCAL_PLACEMENT, owns: () => false };
 
-const SUMMARIZED_MAX = 10;
-
-export interface RehearsalParts extends Pick<InstanceParts, 'config' | 'clock' | 'limits'> {
+interface ScratchParts extends Pick<
+  InstanceParts,
+  'config' | 'clock' | 'limits' | 'declarationSources' | 'configWatch'
+> {
   /** What the scratch broker begins with. */
   readonly definitions: Definitions;
-  /** See `Connector.rehearse`. */
+  /** Other nodes, or this one, are serving, so what their clients have created stays. */
   readonly hasSurvivors: boolean;
   /** Gets what a start would log. A broker gives none, because its real start follows. */
   readonly startLog?: Log;
 }
 
-/** What a rehearsal has found. */
-export interface Findings {
-  /** One line for each declaration that failed, with its place and the reason. */
-  readonly problems: readonly string[];
-  /** The files that the declarations read. */
-  readonly files: readonly string[];
-}
-
-/** Rehearses all declarations, also after a failure. Rejects only if something else would stop the start. */
-export async function findProblems(parts: RehearsalParts): Promise<Findings> {
-  const problems = new Map<string, string>();
-  const files: string[] = [];
-  const attempt = async (step: DeclarationStep): Promise<void> => {
-    if (step.file !== undefined) files.push(step.file);
-    try {
-      await step.apply();
-    } catch (error) {
-      // Some declarations have two steps, and the second fails because the first did.
-      problems.getOrInsertComputed(step.place, () => `${step.place}: ${describeError(error)}`);
-    }
-  };
-  await rehearse(parts, async (steps) => {
-    for (const step of steps) await attempt(step);
+/** Does what a leader does at its start, and returns what that would change. Rejects if something other than a declaration would stop it. */
+export function rehearseStart(parts: ScratchParts): Promise<Applied> {
+  const { config, startLog } = parts;
+  return onScratch(parts, async (serving) => {
+    const { declarations } = serving;
+    const log = startLog ?? silentLog;
+    if (config.store.engine === 'nats')
+      declarations.cluster = { leads: () => true, onSkippedChange: () => undefined };
+    await declarations.configure(await readNodeConfiguration({ ...parts, log }));
+    const applied = await declarations.lead({
+      live: serving.target(),
+      withScratch: () => Promise.reject(new Error('A scratch broker needs no copy of itself')),
+      isDisposable: true,
+      hasMessages: false,
+    });
+    for (const connector of serving.connectors) connector.warnOfConfiguration();
+    if (startLog !== undefined) await warnAsStart(serving, config, startLog);
+    return applied;
   });
-  return { problems: [...problems.values()], files };
 }
 
-/** The first few problems, in one line. */
-export function summarize(problems: readonly string[]): string {
-  const more = problems.length - SUMMARIZED_MAX;
-  return [...problems.slice(0, SUMMARIZED_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join('; ');
+/** See `LedBroker.withScratch`. Its users are those who are in force now. */
+export function withScratch<T>(
+  parts: InstanceParts,
+  definitions: Definitions,
+  use: (scratch: Target) => Promise<T>,
+): Promise<T> {
+  const { authentication } = parts.config;
+  const users = [...(parts.configWatch?.users ?? authentication.users)];
+  const config = { ...parts.config, authentication: { ...authentication, users } };
+  return onScratch({ ...parts, config, definitions, hasSurvivors: true }, (serving) => use(serving.target()));
 }
 
-/** Does what a leader does at its start, on a copy of the definitions. It opens no port, contacts no other host and writes no file. */
-export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDeclarations): Promise<void> {
+/** The scratch broker opens no port, contacts no other host and writes no file. */
+async function onScratch<T>(parts: ScratchParts, use: (serving: Serving) => Promise<T>): Promise<T> {
   const { definitions, limits, startLog } = parts;
   const config = { ...parts.config, testApi: { ...parts.config.testApi, enable: false } };
   const timers = new SystemClock();
@@ -70,14 +72,13 @@ export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDe
   const clock: Clock = { now: () => parts.clock.now(), after: (ms, run) => timers.after(ms, run) };
   const shared = { clock, ids: new SystemIds(), log: startLog ?? silentLog };
   const serving = new Serving({ ...shared, config });
-  serving.applyDeclarations = applyDeclarations;
   let broker: OpenBroker | undefined;
+  let result: Promise<T> | undefined;
   const connectors = serving.connectorsStage(
     async () => {
-      await serving.setAliases();
-      await serving.startWithRoutes(() =>
-        serving.startConnectors(undefined, (connector) => connector.rehearse(parts).then(() => [])),
-      );
+      await serving.startConnectors(undefined, (connector) => connector.rehearse(parts).then(() => []));
+      serving.startRoutes(true);
+      await (result = use(serving));
     },
     () => broker,
   );
@@ -94,7 +95,7 @@ export async function rehearse(parts: RehearsalParts, applyDeclarations: ApplyDe
     });
     serving.serve(broker, WITHOUT_WORKERS);
     await connectors.start();
-    if (startLog !== undefined) await warnAsStart(serving, config, startLog);
+    return (await result) as T;
   } finally {
     await connectors.stop();
     await broker?.close();

@@ -20,7 +20,6 @@ import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
 import { RouteHost } from '../../ops/routes/host.ts';
 import { CertificateExpiry } from '../../ops/security/certificate-expiry.ts';
 import { openSecurity, type Security } from '../../ops/security/security.ts';
-import { setAlias } from '../../ops/set-alias.ts';
 import type { TestApi } from '../../ops/test-api/test-api.ts';
 import { Tracer } from '../../ops/trace/tracer.ts';
 import { Traces } from '../../ops/trace/traces.ts';
@@ -41,7 +40,9 @@ import { RelaxedSettings } from '../../connectors/kit/relaxed-settings.ts';
 import type { StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
 import type { StorageQuotaHost } from '../../ops/storage-quota-host.ts';
 import { describeError } from '../../core/errors.ts';
-import { applyOrFail, type ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
+import type { DeclarationHost } from '../../ops/declarations/host.ts';
+import { summarize, type LedBroker, type Target } from '../../ops/declarations/types.ts';
+import { createDeclarationHost, kindGroups, readNodeConfiguration } from './declarations.ts';
 import { NodePorts } from './own-ports.ts';
 
 /** Milliseconds for the connector of this name. */
@@ -66,15 +67,14 @@ export class Serving {
   readonly memory: MemoryAccount;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
-  readonly #routes: RouteHost;
+  readonly declarations: DeclarationHost;
+  readonly #routes = new RouteHost();
   /** Message time. Only with the test API does it differ from the clock that the broker was given. */
   readonly clock: Clock;
   /** Set by `testApiStage`, if the test API is enabled. */
   testApi: TestApi | undefined;
   /** Set in a cluster, before the connectors start. */
   nodes: ClusterNodes | undefined;
-  /** Every declaration passes through this. A cluster node and a check of the configuration replace it, so that they go on after a failure. */
-  applyDeclarations: ApplyDeclarations = applyOrFail;
   readonly #parts: InstanceParts;
   readonly #lifetime: Lifetime | undefined;
   readonly #bridge: TopicBridge;
@@ -85,7 +85,7 @@ export class Serving {
   readonly #running: Connector[] = [];
   #security: Security | undefined;
   #storage: StorageQuotaHost | undefined;
-  #routesStarted: Promise<undefined> | undefined;
+  #whenDeclared: Promise<undefined> | undefined;
   #bus: NodeBus = SINGLE_NODE;
   #faults: Faults | undefined;
   #sources: ApiSources | undefined;
@@ -114,7 +114,9 @@ export class Serving {
       () => this.#routes.waitingRoutes(),
     );
     this.backups = new Backups(parts.clock, parts.ids);
-    this.#routes = new RouteHost(parts.config.routes, (steps) => this.applyDeclarations(steps));
+    this.declarations = createDeclarationHost(parts, (changes) =>
+      this.security.audit.recordDeclared(changes),
+    );
     const [plan] = enabledConnectors(parts.config).flatMap((one) => one.bridge?.(parts.config) ?? []);
     const [load] = enabledConnectors(parts.config).flatMap((one) => one.loadInboxReader ?? []);
     this.#bridge = { plan, ...(load && { loadReader: () => load(plan) }) };
@@ -149,6 +151,7 @@ export class Serving {
     void this.traces.join(bus);
     this.backups.join(bus);
     this.#routes.join(bus);
+    if (!this.#parts.config.nats.gateway) this.declarations.join(bus);
     this.#storage?.join(bus);
     this.security.audit.join(bus);
   }
@@ -187,7 +190,10 @@ export class Serving {
       start: async () => {
         const security = await this.loadSecurity();
         const credentials = this.#credentials;
-        followConfig({ ...this.#parts, security, credentials, broker: () => this.#served?.broker });
+        const declare = async (): Promise<void> =>
+          this.declarations.configure(await readNodeConfiguration(this.#parts));
+        await declare();
+        followConfig({ ...this.#parts, security, credentials, declare, broker: () => this.#served?.broker });
         security.start();
       },
       stop: async () => {
@@ -234,7 +240,7 @@ export class Serving {
           tracer: this.traces.tracer,
           routes: this.#routes,
           openResources: () => this.openResources(),
-          setAliases: () => this.setAliases(),
+          declare: () => this.declarations.restore(),
         });
       },
       drain: async () => this.testApi?.stop(),
@@ -248,25 +254,31 @@ export class Serving {
     this.#served = { broker, gate: this.security.gateOf(broker, placement), placement };
   }
 
-  /** Applies the configured aliases. They replace stored aliases of the same name. */
-  setAliases(): Promise<void> {
-    return this.applyDeclarations(
-      this.#parts.config.aliases.map(({ alias, channel }, i) => ({
-        place: `aliases[${i}] (ALIASES: ${alias}=${channel})`,
-        apply: () => setAlias(this.#serves().broker, { alias, channel, replace: true }, undefined, CHANNELS),
-      })),
-    );
+  /** This node's broker, with the kinds of the connectors that have started. */
+  target(): Target {
+    const { broker, gate } = this.#serves();
+    const groups = kindGroups(this.#parts, { broker, running: this.#running, routes: this.#routes });
+    return { broker, gate, groups, openResources: () => this.openResources() };
   }
 
-  /** Runs `start`, and then starts the routes. The connectors that it starts serve no client until then, if routes are declared. */
-  async startWithRoutes(start: () => Promise<void>): Promise<void> {
-    const started = Promise.withResolvers<undefined>();
-    if (this.#parts.config.routes.length > 0) this.#routesStarted = started.promise;
+  /**
+   * On the controller's leader: runs `start`, applies the declarations, and begins the leader's work. The connectors that `start` starts
+   * serve no client until then. A single node rejects if a new declaration is refused, and has then applied none.
+   */
+  async lead(start: () => Promise<void>, brokerOf: () => LedBroker): Promise<void> {
+    const declared = Promise.withResolvers<undefined>();
+    this.#whenDeclared = declared.promise;
     try {
       await start();
-      await this.#startRoutes(true);
+      await this.takeOver();
+      this.startRoutes(true);
+      const { stopping } = await this.declarations.lead(brokerOf());
+      if (stopping.length > 0 && this.declarations.cluster === undefined)
+        throw new Error(summarize(stopping));
+      for (const connector of this.connectors) await connector.lead().catch(cannotStart(connector));
+      await this.#routes.resume();
     } finally {
-      started.resolve(undefined);
+      declared.resolve(undefined);
     }
   }
 
@@ -294,9 +306,9 @@ export class Serving {
         },
       lifetime: this.#lifetime,
       storageQuotas: this.storageQuotas,
-      routesStarted: this.#routesStarted ?? this.#routes.untilDeclared(this.#serves()),
+      whenDeclared:
+        this.#whenDeclared ?? this.#routes.untilDeclared(this.#serves(), config.routes.length > 0),
       nodes: this.nodes,
-      applyDeclarations: this.applyDeclarations,
       bridge: this.#bridge,
       credentialsOf: this.#credentials.listOf.bind(this.#credentials),
       identity,
@@ -334,18 +346,18 @@ export class Serving {
       this.bound(bound);
       for (const { name } of bound) this.#doors.set(name, (socket) => connector.admit(name, socket));
     }
-    if (context.placement.isPartitioned) await this.#startRoutes(false);
+    if (context.placement.isPartitioned) this.startRoutes(false);
   }
 
-  /** See `Connector.lead`. */
-  async lead(wanted: (name: string) => boolean = () => true): Promise<void> {
-    for (const connector of this.connectors.filter(({ name }) => wanted(name)))
-      await connector.lead?.().catch(cannotStart(connector));
+  /** See `Connector.takeOver`. */
+  async takeOver(): Promise<void> {
+    for (const connector of this.connectors) await connector.takeOver().catch(cannotStart(connector));
   }
 
-  #startRoutes(leads: boolean): Promise<void> {
+  /** See `RouteHost.start`. */
+  startRoutes(leads: boolean): void {
     const { config, ids, log } = this.#parts;
-    return this.#routes.start({
+    this.#routes.start({
       ...this.#serves(),
       memory: this.memory,
       leads,
@@ -394,6 +406,8 @@ export class Serving {
         // A stop without a grace period has not done this yet.
         coreOf()?.beginStop();
         this.#running.length = 0;
+        // A run ends at its next step, or when the broker closes.
+        void this.declarations.stop();
         // A batch that has not finished while draining ends when the broker closes.
         void this.#routes.stop();
         await Promise.all(connectors.map((connector) => connector.stop()));

@@ -249,10 +249,6 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
   },
   loadServices: () => [import('./cluster/calls.ts')],
   loadStored: async () => (await import('./declared/stored.ts')).stored,
-  filesReadAtStart: ({ connectors: { amqp } }) =>
-    amqp.definitionsFile === ''
-      ? []
-      : [{ key: 'connectors.amqp.definitionsFile', path: amqp.definitionsFile }],
   foreignVariables: {
     prefix: 'RABBITMQ_',
     load: async () => (await import('./images/variables.ts')).readRabbitMqVariables,

@@ -3,6 +3,7 @@ import { rejoining } from '../../core/errors.ts';
 import type { ClientConnection } from '../../transport/net/client-connection.ts';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.ts';
 import type { CoreHooks } from '../kit/core-hooks.ts';
+import type { DeclaredResources } from '../kit/declared/declared-kinds.ts';
 import type { DeclarationStep } from '../kit/declaration-steps.ts';
 import type { ConnectorResources } from '../kit/resources/resources.ts';
 import { ConnectorAccess } from './access/connector-access.ts';
@@ -229,6 +230,10 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     if (this.#cluster !== undefined) await this.#cluster.takeOver(this.#shared);
     // Only a store from a cluster's backup or export has them.
     else if (broker.registry.hasKinds(TRANSIENT)) await dropTransient(broker);
+  }
+
+  async declared(): Promise<DeclaredResources> {
+    return (await import('./declared/declared-kinds.ts')).declaredTopology(this.#shared);
   }
 
   async declarations(): Promise<readonly DeclarationStep[]> {

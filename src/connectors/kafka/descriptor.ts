@@ -103,10 +103,6 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     kafka.listeners.length === 0
       ? 'Kafka Server started'
       : `Kafka Server started: [KafkaServer id=${kafka.nodeId}] started. Transitioning from RECOVERY to RUNNING`,
-  filesReadAtStart: ({ connectors: { kafka } }) =>
-    kafka.subjects.flatMap(({ file }) =>
-      file === undefined ? [] : { key: 'connectors.kafka.subjects', path: file },
-    ),
   foreignVariables: {
     prefix: 'KAFKA_',
     load: async () => (await import('./images/read-variables.ts')).readImageVariables,

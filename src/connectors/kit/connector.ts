@@ -16,6 +16,7 @@ import type { ClientConnection } from '../../transport/net/client-connection.ts'
 import type { Clients } from './access/clients.ts';
 import type { CredentialList } from './access/credential-list.ts';
 import type { Identity } from './access/identity.ts';
+import type { DeclaredResources } from './declared/declared-kinds.ts';
 import type { Lifetime } from './lifetime.ts';
 import type { ConnectorResources } from './resources/resources.ts';
 import type { ReaderSample } from './resources/reader-samples.ts';
@@ -57,13 +58,14 @@ export interface ConnectorStatus {
 /** A connector as the rest of the broker sees it. `HostedConnector` is its one implementation. `start`, `drain` and `stop` are idempotent, and are called in this order. */
 export interface Connector {
   readonly name: string;
-  /** Creates the declared resources, then listens. Resolves when every port is bound. */
+  /** Listens, and resolves when every port is bound. On the controller's leader, it calls `takeOver` first. */
   start(): Promise<readonly Address[]>;
-  /**
-   * Begins the work that one node does for the whole cluster. With several partitions, it is called once after `start`, when this node becomes
-   * the controller's leader, which it stays until it stops. Otherwise `start` begins that work.
-   */
-  lead?(): Promise<void>;
+  /** Puts in order what the former leader has left. Call it when this node becomes the controller's leader, which it stays until it stops. */
+  takeOver(): Promise<void>;
+  /** The kinds of resources that a file can declare. It loads the connector's code. */
+  loadDeclared(): Promise<DeclaredResources>;
+  /** Begins the work that one node does for the whole cluster. Call it after `takeOver`, when the declarations have been applied. */
+  lead(): Promise<void>;
   /** Serves a connection that another node accepted on its listener of that name, behind its TLS. Unknown names are closed. */
   admit(listener: string, socket: Socket): void;
   /** Closes its ports. Open connections are served as before. */
@@ -96,13 +98,13 @@ export interface Connector {
   clear(): void | Promise<void>;
   /** For the test API's reset: notes the resources that a reset returns to. Absent: restoring the registry is enough. */
   saveResources?(): SavedResources;
-  /** For the test API's reset: creates the resources of the configuration again, as `start` does. */
-  declare(): Promise<void>;
   /**
-   * In place of `start`, for a check of the configuration: applies all declarations, but opens no port and begins no leader's work.
-   * With `hasSurvivors`, other nodes are serving, so what their clients have created stays.
+   * In place of `start`, on a scratch broker: opens no port and begins no leader's work. With `hasSurvivors`, other nodes are serving, so
+   * what their clients have created stays.
    */
   rehearse(cluster: { readonly hasSurvivors: boolean }): Promise<void>;
+  /** In place of `lead`, on a scratch broker: logs what is odd about the configuration. */
+  warnOfConfiguration(): void;
 }
 
 /** A connector's part in returning to the resources that existed at one moment. */
@@ -173,8 +175,8 @@ export interface ConnectorContext {
   readonly requireQueueName: QueueNameCheck;
   /** The same object for all connectors of a node. */
   readonly bridge?: TopicBridge | undefined;
-  /** Its clients wait for this at the start, so that they publish nothing before the declared routes exist. It never rejects. */
-  readonly routesStarted?: Promise<unknown> | undefined;
+  /** Its clients wait for this at the start, so that they publish nothing before the declared resources exist. It never rejects. */
+  readonly whenDeclared?: Promise<unknown> | undefined;
   /** Absent in a cluster. */
   readonly lifetime?: Lifetime | undefined;
   /** The port of the console, once it is open. */

@@ -127,16 +127,16 @@ export interface ConnectorDescriptor<
   readonly foreignVariables?: { readonly prefix: string | readonly string[]; load(): Promise<ForeignReader> };
   readonly importer?: ImportSupport;
   readonly declared: DeclaringSettings<Settings>;
-  /** The files or folders that it reads only at its start, each with the key of the setting that names it. A change needs a restart. */
-  readonly filesReadAtStart?: (
-    settings: Settings,
-  ) => readonly { readonly key: string; readonly path: string }[];
 }
 
 /** The settings that declare a connector's resources. Files are read where the configuration is, which for `polymq apply` is not on the broker. */
 interface DeclaringSettings<Settings> {
   /** The keys of the lists that `DeclaredResources.wanted` reads. */
   readonly keys: readonly string[];
+  /** The keys of the settings that `readFiles` reads. */
+  readonly fileKeys?: readonly string[];
+  /** The files and folders that `withContents` and `readFiles` read. A change of one is applied like a change of the configuration. */
+  readonly pathsOf?: (settings: Settings) => readonly string[];
   /** Returns the lists with the contents of the files that their entries name, in place of those names. Rejects with the place and the reason. */
   readonly withContents?: (lists: DeclaredLists) => Promise<DeclaredLists>;
   /** Reads the files that other settings name, and that declare resources by themselves. Rejects with the setting and the reason. */

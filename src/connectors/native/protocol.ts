@@ -4,7 +4,8 @@ import { type ConnectorStatus, type SavedResources } from '../kit/connector.ts';
 import type { CoreHooks } from '../kit/core-hooks.ts';
 import { GrpcConnections } from '../../transport/grpc/connections.ts';
 import { ANONYMOUS, credentialCheck } from '../kit/access/identity.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
+import type { DeclaredResources } from '../kit/declared/declared-kinds.ts';
+import { declaredChannels } from './declared.ts';
 import type { ConnectorResources } from '../kit/resources/resources.ts';
 import type { CloudEventsConfig } from './cloud-events/config.ts';
 import { AMQP10_LISTENER, type Amqp10Config } from './amqp10/config.ts';
@@ -16,7 +17,7 @@ import { NATIVE_LIMITS } from './limits.ts';
 import { CHANNEL_KIND, channelRule } from './channels/channel-types.ts';
 import { GroupReaders } from './events/group-reader.ts';
 import { StoreSubscriber } from './events/store-subscriber.ts';
-import { channelSteps, runningResources } from './resources.ts';
+import { runningResources } from './resources.ts';
 import type { RestConfig } from './rest/config.ts';
 import { RestApi } from './rest/rest-api.ts';
 import { newCounters, type NativeService, type SubscribeToStore } from './service.ts';
@@ -214,8 +215,8 @@ class NativeServer implements ProtocolServer<Endpoints> {
     return runningResources({ broker, clock, placement, prefixOf });
   }
 
-  async declarations(): Promise<readonly DeclarationStep[]> {
-    return channelSteps(await this.loadResources(), this.#declared, this.#context.prefixOf);
+  async declared(): Promise<DeclaredResources> {
+    return declaredChannels(await this.loadResources(), this.#context.prefixOf);
   }
 
   /** Receiving creates a channel, so its consumers do not expect it to go. */

@@ -5,8 +5,6 @@ import { OpenGate } from '../../core/access/gatekeeper.ts';
 import { isInternal, type ChannelName, channelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { PrefixFinder } from '../kit/channel-prefixes.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
-import { declarationsIn, declareResource } from '../kit/resources/declarations.ts';
 import { field, KEY_FIELD } from '../kit/resources/resource-kinds.ts';
 import {
   publishEach,
@@ -21,7 +19,7 @@ import {
   type PublishRequest,
 } from '../kit/resources/resources.ts';
 import { createChannel, deleteChannel, ManagementError } from './channels/manage-channels.ts';
-import { channelDefinition, type DeclaredChannels } from './config.ts';
+import { channelDefinition } from './config.ts';
 import type { NativeService } from './service.ts';
 import type { OutgoingMessage } from '../../core/message.ts';
 import { ANONYMOUS } from '../kit/access/identity.ts';
@@ -111,28 +109,6 @@ export function runningResources(
     'native-queue': { operations: operationsOf('queues') },
     'native-log': { operations: operationsOf('events_store') },
   });
-}
-
-/** Throws for a name that belongs to another protocol, which the settings' schema cannot know. */
-export function channelSteps(
-  resources: ConnectorResources,
-  { queues, logs }: DeclaredChannels,
-  prefixOf: PrefixFinder,
-): readonly DeclarationStep[] {
-  return [
-    ...declarationsIn('connectors.native.queues', 'native-queue', queues),
-    ...declarationsIn('connectors.native.logs', 'native-log', logs),
-  ].map((declaration) => ({
-    place: declaration.place,
-    async apply() {
-      const taken = prefixOf(declaration.definition.name);
-      if (taken !== undefined)
-        throw new Error(
-          `names that start with '${taken.prefix}' belong to another protocol. Choose another name, or declare it as that protocol's ${taken.type}`,
-        );
-      await declareResource(resources, declaration);
-    },
-  }));
 }
 
 function brokerErrorOf(caught: unknown): BrokerError {

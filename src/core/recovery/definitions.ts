@@ -1,3 +1,4 @@
+import { inSlices } from '../../base/slices.ts';
 import type { ChannelName } from '../channel-name.ts';
 import { EventLog } from '../log/event-log.ts';
 import type { LogSettings } from '../log-types.ts';
@@ -33,10 +34,13 @@ export function definitionsOf({ core, queues, logs, registry }: PartitionState):
 }
 
 /** Fills an empty state. Nothing is checked or journaled, so it is only for a broker that will be thrown away. */
-export function loadDefinitions({ core, queues, logs, registry }: PartitionState, from: Definitions): void {
+export async function loadDefinitions(
+  { core, queues, logs, registry }: PartitionState,
+  from: Definitions,
+): Promise<void> {
   const { ids, aliases } = queues.channels;
-  for (const [name, settings] of from.queues) core.queues.createQueue(ids.take(), name, settings);
-  for (const [name, settings] of from.logs) logs.adopt(new EventLog(ids.take(), name, settings));
-  for (const [alias, channel] of from.aliases) aliases.set(alias, channel);
-  for (const entry of from.records) registry.put(entry, 0);
+  await inSlices(from.queues, ([name, settings]) => core.queues.createQueue(ids.take(), name, settings));
+  await inSlices(from.logs, ([name, settings]) => logs.adopt(new EventLog(ids.take(), name, settings)));
+  await inSlices(from.aliases, ([alias, channel]) => aliases.set(alias, channel));
+  await inSlices(from.records, (entry) => registry.put(entry, 0));
 }

@@ -37,6 +37,7 @@ import type { MessageGroups } from '../groups/message-groups.ts';
 import { groupRoutes } from './queues/groups.ts';
 import { queueRoutes } from './queues/queues.ts';
 import { limitRequestBodies } from './requests/request-bodies.ts';
+import { declarationRoutes } from './resources/declaration-routes.ts';
 import { resourceRoutes, type ResourceAdmin } from './resources/resource-routes.ts';
 import type { ResourceSource } from './resources/resources.ts';
 import { subjectRoutes } from './resources/subjects.ts';
@@ -161,6 +162,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   });
   await nextTurn();
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
+  if (options.resourceAdmin !== undefined) declarationRoutes(app, clients, options.resourceAdmin.service);
   if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);
   if (options.connections !== undefined) connectionRoutes(app, options.connections);
   channelRoutes(app, clients, options.ids, options.resources?.holdsState);

@@ -275,6 +275,21 @@ export const STANDING = {
     advice:
       "Compare the queue's group header with the headers of a message, and correct the queue or its senders.",
   },
+  'not-as-declared': {
+    advice: 'Undo the change with `polymq apply`, or make the same change in the file.',
+  },
+  'needs-replacement': {
+    advice:
+      'Declare it as it is, or replace it with `polymq apply --prune`. That deletes its messages, which `polymq plan --prune` counts.',
+  },
+  'no-longer-declared': {
+    advice:
+      'Declare it again, or remove it with `polymq apply --prune`. That deletes its messages, which `polymq plan --prune` counts.',
+  },
+  'declarations-not-applied': {
+    advice:
+      "Correct that node's file, or give it the newer one. To go back to an older file, use `polymq apply`.",
+  },
   stray: { advice: 'Correct the name that its senders use.', action: 'move-message' },
 } as const satisfies Record<string, Remedy>;
 

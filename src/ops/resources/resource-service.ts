@@ -1,6 +1,8 @@
 import { realTime } from '../../base/clock.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { ON_CONTROLLER } from '../../core/ports/placement.ts';
+import type { Json } from '../api/responses/json.ts';
+import { DECLARATION_RUNS, type RunCall } from '../declarations/services.ts';
 import type { Caller, ResourceServiceParts } from './types.ts';
 import type { ServedBy } from '../../core/ports/services.ts';
 import { RESOURCES, type AdminRequest } from './services.ts';
@@ -16,13 +18,21 @@ const READ_WAIT_MS = 3_000;
 export class ResourceService {
   readonly #parts: ResourceServiceParts;
   readonly #service: ServedBy<typeof RESOURCES>;
+  readonly #runs: ServedBy<typeof DECLARATION_RUNS>;
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
     this.#service = RESOURCES.serve(parts.placement, ([caller, request]) => this.#runHere(caller, request));
+    this.#runs = DECLARATION_RUNS.serve(parts.placement, (call) => parts.declarations.run(call));
+  }
+
+  /** For `polymq plan` and `apply`. */
+  declare(call: RunCall): Promise<Json<'DeclarationRun'>> {
+    return this.#runs.ask(ON_CONTROLLER, call);
   }
 
   stop(): void {
+    this.#runs.stop();
     this.#service.stop();
   }
 

@@ -3,7 +3,7 @@ import { inSlices } from '../../base/slices.ts';
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
-import { WATCHED } from '../problems/codes.ts';
+import { STANDING, WATCHED } from '../problems/codes.ts';
 import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.ts';
 import { Problems } from './problems.ts';
 import { Ranking } from './ranking.ts';
@@ -63,8 +63,22 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
     total: selection.total,
     truncated: selection.total > query.max || edgeCount > EDGES_MAX,
     brokerProblems: problems.ofBroker(),
+    ...(query.onlyProblems === true && {
+      declarationProblems: await declarationProblems(view, query.search ?? ''),
+    }),
     unreachableNodes: problems.unreachableNodes,
   };
+}
+
+async function declarationProblems(
+  { parts, client }: ResourceView,
+  search: string,
+): Promise<Json<'Topology'>['declarationProblems']> {
+  const leader = await parts.declarations.leader();
+  if (leader === undefined) return [];
+  const { findDifferences } = await import('../declarations/differences.ts');
+  const differences = await findDifferences(leader, client, containsIgnoringCase(search));
+  return differences.map((one) => ({ ...one, ...STANDING[one.code] }));
 }
 
 async function select(

@@ -1,8 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isReserved } from '../../connectors/kit/channel-prefixes.ts';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
 import { isIdentified, type Authority } from '../../core/access/authority.ts';
-import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { nameOf as userNameOf } from '../../core/access/principal.ts';
 import { labelOf } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
@@ -21,7 +19,7 @@ import {
   type EndpointName,
 } from './names.ts';
 import type { RouteParts } from './parts.ts';
-import { deadLetterQueueOf, findRoute, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.ts';
+import { deadLetterQueueOf, ROUTE_KIND, type RouteRecord, startTimeOf } from './records.ts';
 import type { RunningRoutes } from './running-routes.ts';
 import { internalSubscriptionOf, endInternalSubscriptions } from './internal-subscriptions.ts';
 import { INTERNAL_SUBSCRIPTION_PREFIX } from '../../core/channel-name.ts';
@@ -34,81 +32,68 @@ import { ownerOf } from '../../core/access/owner.ts';
 
 const ROUTES_MAX = 1_000;
 
-/** Creates or replaces a route. The configuration does it as `BROKER_ITSELF`. Resolves when the route runs and its internal subscription is open. */
+/** How a file's declaration of a route stands to the stored routes. */
+interface Declared {
+  /** The stored route that it continues, perhaps under a new name. */
+  readonly former: RouteRecord | undefined;
+  /** Whether the route of this name is about to go, or to get another source. */
+  readonly isReplaced: (route: string) => boolean;
+}
+
+/** Creates or replaces a route. Resolves when the route runs and its internal subscription is open. */
 export async function putRoute(
   running: RunningRoutes,
   client: Authority,
   given: RouteDefinition,
+  declared: Declared | 'by-hand',
 ): Promise<void> {
-  await storeRoute(running.parts, client, given);
+  await storeRoute(running.parts, client, given, declared === 'by-hand' ? undefined : declared);
   // A topic whose creation began before the route was stored has no internal subscription, so the route must see it.
   await running.parts.broker.change([]);
   await running.sync();
 }
 
-/** Deletes a route with its dead-letter queue. Resolves when its internal subscription is closed. */
-export async function deleteRoute(running: RunningRoutes, client: Authority, name: string): Promise<void> {
+/** Resolves when the route's internal subscription is closed. With `keep-dead-letters`, its dead-letter queue goes only if it is empty. */
+export async function deleteRoute(
+  running: RunningRoutes,
+  client: Authority,
+  name: string,
+  deadLetters: 'with-dead-letters' | 'keep-dead-letters',
+): Promise<void> {
   const { broker } = running.parts;
   const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, name);
   if (entry === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
   if (isIdentified(client)) requireControl(running.parts, client, entry.value);
-  const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name) } as const;
-  await broker.change([{ do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version }, deleteQueue]);
+  const ifEmpty = deadLetters === 'keep-dead-letters';
+  const deleteQueue = { do: 'delete-queue', channel: deadLetterQueueOf(name), ifEmpty } as const;
+  const removal = { do: 'remove', kind: ROUTE_KIND, key: name, expected: entry.version } as const;
+  await broker.change(ifEmpty ? [removal] : [removal, deleteQueue]);
   await running.sync();
   await running.sharing.untilReleased(entry.value.id);
   // Its last batch may have had a dead letter.
   if (broker.queueStats(deleteQueue.channel) !== undefined && running.get(name) === undefined)
-    await broker.change([deleteQueue]);
+    await broker.change([deleteQueue]).catch(ignoreMessages);
 }
 
-/** Stores the routes of the configuration. */
-export async function declareRoutes(
-  parts: RouteParts,
-  definitions: readonly RouteDefinition[],
-  applyDeclarations: ApplyDeclarations,
-): Promise<void> {
-  const later = new Set(definitions.map(nameOf));
-  const firstNamed = new Map(definitions.map((one, i) => [nameOf(one), i] as const).reverse());
-  let gone = undeclaredRoutes(parts, later);
-  await applyDeclarations(
-    definitions.map((definition, i) => {
-      const name = nameOf(definition);
-      const apply = async (): Promise<void> => {
-        if (firstNamed.get(name) !== i)
-          throw new Error('an earlier route has this name. Give each its own `name`.');
-        later.delete(name);
-        // A step that is repeated runs later, when a client may have changed or deleted those routes.
-        gone = gone.flatMap(({ id }) => findRoute(parts.broker.registry, id) ?? []);
-        const former = findPredecessor(parts, definition, definitions, gone);
-        await storeRoute(parts, BROKER_ITSELF, definition, { former, later });
-        gone = gone.filter((one) => one !== former);
-      };
-      return { place: `routes[${i}] (${name})`, apply };
-    }),
-  );
-  for (const { name } of gone.map(({ definition }) => definition))
-    parts.log.warn('A stored route is no longer in the configuration, and keeps running', {
-      route: name,
-      hint: `Delete it with: polymq resources delete route ${name}`,
-    });
+function ignoreMessages(caught: unknown): void {
+  if (BrokerError.from(caught).kind !== 'precondition') throw caught;
 }
 
-/** `former` is the stored route that this one continues under a new name, and `later` names the routes that are declared after it. */
 async function storeRoute(
   parts: RouteParts,
   client: Authority,
   given: RouteDefinition,
-  { former, later }: { readonly former?: RouteRecord | undefined; readonly later?: ReadonlySet<string> } = {},
+  declared: Declared | undefined,
 ): Promise<void> {
+  const former = declared?.former?.definition.name === nameOf(given) ? undefined : declared?.former;
   const { broker, gate, clock, ids, log } = parts;
   const name = nameOf(given);
   const entry = broker.registry.get<RouteRecord>(ROUTE_KIND, name);
   const before = entry?.value ?? former;
   const formerName = before?.definition.name ?? name;
-  // A restart does not resume a declared route that an operator has paused.
-  const isPausedByClient = isIdentified(client)
-    ? given.paused
-    : given.paused === undefined && before?.isPausedByClient;
+  // A file does not resume a route that an operator has paused, unless it says `paused: false`.
+  const isPausedByClient =
+    declared === undefined ? given.paused : given.paused === undefined && before?.isPausedByClient;
   const definition = {
     ...given,
     name,
@@ -122,7 +107,6 @@ async function storeRoute(
     firstName: before?.firstName ?? former?.definition.name,
     definition,
     owner: gate.enabled && isIdentified(client) ? ownerOf(client) : undefined,
-    isDeclared: !isIdentified(client) || before?.isDeclared,
     isPausedByClient: isPausedByClient || undefined,
     ...(before && keptBy(parts, before, definition)),
   };
@@ -136,8 +120,8 @@ async function storeRoute(
   const value: unknown = JSON.parse(JSON.stringify(record));
   const { site, ...ends } = before?.resolved ?? {};
   if (isDeepStrictEqual(value, site === undefined ? before : { ...before, resolved: ends })) return;
-  if (before === undefined) requireRoomFor(parts, name);
-  checkEndpoints(parts, checked, (other) => other === formerName || later?.has(other) === true);
+  if (before === undefined) requireRoomFor(parts, name, declared !== undefined);
+  checkEndpoints(parts, checked, (other) => other === formerName || declared?.isReplaced(other) === true);
   compileFilter(definition.filter, parts.compilePattern);
   const changes: Change[] = [
     { do: 'put', kind: ROUTE_KIND, key: name, value, expected: entry?.version ?? 0 },
@@ -159,7 +143,7 @@ function requireAccess(parts: RouteParts, client: Client, record: RouteRecord): 
 }
 
 /** Another's route needs Manage. That is on the target, where a policy file's Write includes it. */
-function requireControl(parts: RouteParts, client: Client, record: RouteRecord): void {
+export function requireControl(parts: RouteParts, client: Client, record: RouteRecord): void {
   requireAccess(parts, client, record);
   if (userNameOf(record.owner ?? '') === client.clientId) return;
   const { kind, channel } = requirementAt(parts, client, targetName(parts, record));
@@ -174,11 +158,12 @@ function requirementAt(parts: RouteParts, client: Client, end: EndpointName): Re
   return { kind: client.may({ kind: 'log', access, channel }) ? 'log' : 'queue', access, channel };
 }
 
-function requireRoomFor({ broker }: RouteParts, name: string): void {
+/** A route that has left a file leaves its dead letters behind, and gets them back when it is declared again. */
+function requireRoomFor({ broker }: RouteParts, name: string, isDeclared: boolean): void {
   if (broker.registry.count(ROUTE_KIND) >= ROUTES_MAX)
     throw new BrokerError('limit', `There can be at most ${ROUTES_MAX} routes. Delete one first.`);
   const queue = deadLetterQueueOf(name);
-  if (broker.queueStats(queue) !== undefined)
+  if (!isDeclared && broker.queueStats(queue) !== undefined)
     throw new BrokerError(
       'already-exists',
       `The route's dead-letter queue would be '${queue}', which exists already. Delete that queue, or choose another name.`,
@@ -291,44 +276,6 @@ function leaveSource(parts: RouteParts, before: RouteRecord, name: string): read
   return endInternalSubscriptions(parts, before.id);
 }
 
-// A declared route without a `name` is named after its ends, so editing one of those renames it.
-
-/** The declared routes in the store that have none of these names. */
-function undeclaredRoutes({ broker }: RouteParts, names: ReadonlySet<string>): readonly RouteRecord[] {
-  return broker.registry
-    .list<RouteRecord>(ROUTE_KIND)
-    .flatMap(({ key, value }) => (value.isDeclared === true && !names.has(key) ? value : []));
-}
-
-/** The route that is `gone` from the configuration, and of which a new `definition` is an edit. `all` is the whole configuration. */
-function findPredecessor(
-  parts: RouteParts,
-  definition: RouteDefinition,
-  all: readonly RouteDefinition[],
-  gone: readonly RouteRecord[],
-): RouteRecord | undefined {
-  const { registry } = parts.broker;
-  const isNew = (one: RouteDefinition): boolean => registry.get(ROUTE_KIND, nameOf(one)) === undefined;
-  if (!isNew(definition)) return undefined;
-  const sameSource = gone.filter((one) => hasSameSource(one.definition, definition));
-  // A queue has only one route, whatever its name.
-  const [first] = sameSource;
-  if (first !== undefined && findEndpoint(parts, sourceName(parts, first))?.role === 'queue') return first;
-  const sameTarget = gone.filter(
-    ({ definition: old }) =>
-      old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),
-  );
-  const candidates = (sameSource.length > 0 ? sameSource : sameTarget).filter(
-    ({ definition: { name, from, to } }) => name === nameOf({ from, to }),
-  );
-  // A wrong guess would give one route's backlog to another's target.
-  return candidates.length === 1 ? candidates[0] : undefined;
-}
-
-function hasSameSource(a: RouteDefinition, b: RouteDefinition): boolean {
-  return a.from === b.from && a.fromKind === b.fromKind;
-}
-
 /** Each move is atomic, so the next start finishes what a crash has interrupted. */
 async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: string): Promise<void> {
   const channel = deadLetterQueueOf(fromRoute);
@@ -348,7 +295,5 @@ async function moveDeadLetters(broker: Broker, fromRoute: string, toRoute: strin
     await broker.settle({ tokens, settlement: { kind: 'move', channel: target }, durable: true });
   }
   // The old route may still be running. What it has added meanwhile stays in its queue.
-  await broker.change([{ do: 'delete-queue', channel, ifEmpty: true }]).catch((caught: unknown) => {
-    if (BrokerError.from(caught).kind !== 'precondition') throw caught;
-  });
+  await broker.change([{ do: 'delete-queue', channel, ifEmpty: true }]).catch(ignoreMessages);
 }

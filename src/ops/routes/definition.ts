@@ -87,9 +87,7 @@ export type RouteFilter = NonNullable<RouteDefinition['filter']>;
 
 export const routesSetting = declarationsSetting(
   routeDefinition,
-  'Routes to create or update at every start. Each moves the messages of a queue, or copies those of a topic, to a ' +
+  'Routes. Each moves the messages of a queue, or copies those of a topic, to a ' +
     'resource of any protocol. It has the channel names `from` and `to`, and may have `name`, `filter` (`attributes`, ' +
-    '`key`, `body`), `key`, `start`, `paused`, `keepTypes`, `encode`, `decode`, `standardJson`, `fromKind` and `toKind`. ' +
-    'Routes are stored: removing one here does not delete it, but `polymq ' +
-    'resources delete route` does.',
+    '`key`, `body`), `key`, `start`, `paused`, `keepTypes`, `encode`, `decode`, `standardJson`, `fromKind` and `toKind`.',
 );

@@ -1,9 +1,7 @@
 import type { Connector, MetricFamily } from '../../connectors/kit/connector.ts';
-import type { ApplyDeclarations } from '../../connectors/kit/declaration-steps.ts';
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { WaitingRoute } from '../trace/route-waits.ts';
-import type { RouteDefinition } from './definition.ts';
 import type { RouteParts } from './parts.ts';
 import { ROUTE, ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND } from './records.ts';
 import type { RunningRoutes, Tally } from './running-routes.ts';
@@ -21,8 +19,6 @@ interface HostParts extends Omit<RouteParts, 'manager' | 'compilePattern' | 'bat
 export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   /** Set once the code is loaded. */
   running: RunningRoutes | undefined;
-  readonly #declared: readonly RouteDefinition[];
-  readonly #applyDeclarations: ApplyDeclarations;
   readonly #tallies = new Map<string, Tally>();
   readonly #hasDeclared = Promise.withResolvers<undefined>();
   #bus: NodeBus = SINGLE_NODE;
@@ -32,24 +28,23 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
   /** Set while this node may run routes. */
   #parts: HostParts | undefined;
   #loading: Promise<RunningRoutes> | undefined;
-
-  constructor(declared: readonly RouteDefinition[], applyDeclarations: ApplyDeclarations) {
-    this.#declared = declared;
-    this.#applyDeclarations = applyDeclarations;
-  }
+  /** No route may run by its old definition while a new leader applies the declarations. */
+  #isHeld = false;
 
   join(bus: NodeBus): void {
     this.#bus = bus;
     ROUTES.serve(bus, (question) => this.running?.sharing.answer(question) ?? []);
   }
 
-  /** Call it when the connectors have started. In a cluster, call it again when more have, or when this node begins to lead. */
-  async start(parts: HostParts): Promise<void> {
+  /** Call it when the connectors have started. In a cluster, call it again when more have, or when this node begins to lead.
+   * A leader's routes run only after `resume`. */
+  start(parts: HostParts): void {
     if (this.#parts?.leads === true) return;
     void this.stop();
     this.#loading = undefined;
     this.#parts = parts;
-    if (parts.leads) return this.declare().finally(() => this.#hasDeclared.resolve(undefined));
+    this.#isHeld = parts.leads;
+    if (parts.leads) return;
     const { broker, log } = parts;
     const loadIfUsed = (): void => {
       if (this.#loading !== undefined || broker.registry.count(ROUTE_KIND) === 0) return;
@@ -65,23 +60,26 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
    * For the connectors that start on every node of a cluster: resolves when the controller's leader has stored the declared routes, or has not
    * answered for half a minute. A message that came earlier would miss its route.
    */
-  untilDeclared({ placement }: Pick<RouteParts, 'placement'>): Promise<unknown> | undefined {
+  untilDeclared(
+    { placement }: Pick<RouteParts, 'placement'>,
+    hasRoutes: boolean,
+  ): Promise<unknown> | undefined {
     const declared = ROUTES_DECLARED.serve(placement, () => this.#hasDeclared.promise);
-    if (this.#declared.length === 0 || !placement.isPartitioned) return undefined;
+    if (!hasRoutes || !placement.isPartitioned) return undefined;
     return repeatIfInterrupted(() => declared.ask(ON_CONTROLLER, undefined)).catch(() => undefined);
   }
 
-  /** Stores the routes of the configuration, and runs all routes. */
-  async declare(): Promise<void> {
+  /** Runs all routes. Call it on the leader, when the declarations have been applied. */
+  async resume(): Promise<void> {
     const isStored = [ROUTE_KIND, INTERNAL_SUBSCRIPTION_KIND].some(
       (kind) => (this.#parts?.broker.registry.count(kind) ?? 0) > 0,
     );
-    if (this.#declared.length === 0 && !isStored) return;
-    const [{ declareRoutes }, running] = await Promise.all([import('./changes.ts'), this.load()]);
-    // No route may run by its old definition while the others are being stored.
-    await running.pause();
-    await declareRoutes(running.parts, this.#declared, this.#applyDeclarations);
-    await running.resume();
+    this.#isHeld = false;
+    try {
+      if (isStored || this.#loading !== undefined) await (await this.load()).resume();
+    } finally {
+      this.#hasDeclared.resolve(undefined);
+    }
   }
 
   /** For a change of the routes. */
@@ -135,11 +133,13 @@ export class RouteHost implements Pick<Connector, 'takePublishCounts'> {
     const compilePattern = await manager.patterns?.();
     const batchMemory = new BatchMemory(parts.memory.requests);
     const all = { ...parts, manager, compilePattern, batchMemory };
-    return (this.running = new RunningRoutes(
+    const running = (this.running = new RunningRoutes(
       all,
       this.#tallies,
       shared && ((own) => new shared.RouteSharing(all, this.#bus, own)),
     ));
+    if (this.#isHeld) await running.pause();
+    return running;
   }
 }
 

@@ -26,8 +26,6 @@ export interface RouteRecord extends StoredRoute {
   readonly passedStart?: string | undefined;
   /** It was paused through the admin API, and not by the configuration. */
   readonly isPausedByClient?: boolean | undefined;
-  /** It comes from the configuration. */
-  readonly isDeclared?: boolean | undefined;
 }
 
 const BY_ID: RegistryIndex = { kind: ROUTE_KIND, groupOf: ({ value }) => (value as RouteRecord).id };

@@ -176,7 +176,7 @@ function operationsOf(
           'already-exists',
           `The route '${name}' exists already. Update it, or choose another name.`,
         );
-      await putRoute(running, client, { ...rest, to });
+      await putRoute(running, client, { ...rest, to }, 'by-hand');
     },
     async update({ client }, name, changes) {
       const [{ putRoute }, running] = await load();
@@ -184,17 +184,22 @@ function operationsOf(
       await retryOnConflict(broker, async () => {
         const current = stored(name)?.definition;
         if (current === undefined) throw new BrokerError('not-found', `There is no route '${name}'.`);
-        await putRoute(running, client, {
-          ...current,
-          ...changes,
-          to: changes.to ?? current.to,
-          fromKind: current.fromKind,
-        });
+        await putRoute(
+          running,
+          client,
+          {
+            ...current,
+            ...changes,
+            to: changes.to ?? current.to,
+            fromKind: current.fromKind,
+          },
+          'by-hand',
+        );
       });
     },
     async delete({ client }, { id }) {
       const [{ deleteRoute }, running] = await load();
-      await retryOnConflict(broker, () => deleteRoute(running, client, id));
+      await retryOnConflict(broker, () => deleteRoute(running, client, id, 'with-dead-letters'));
     },
   };
 }

@@ -58,6 +58,11 @@ export class AuditLog {
     for (const change of changes) this.record('user', '', CONFIGURATION, change);
   }
 
+  /** The changes of resources that a changed configuration has caused. */
+  recordDeclared(changes: readonly string[]): void {
+    for (const change of changes) this.record('resource', '', CONFIGURATION, change);
+  }
+
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
   record(type: AuditType, user: string, origin: Origin, what = ''): void {
     const section = (this.#sections[type] ??= {

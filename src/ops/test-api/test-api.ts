@@ -35,7 +35,8 @@ export interface TestApiParts extends ResetParts {
   /** Whether the store was in use before this start. */
   readonly hasStoredData: boolean;
   /** Applies the configured aliases. */
-  readonly setAliases: () => Promise<void>;
+  /** Creates the resources of the configuration. */
+  readonly declare: () => Promise<void>;
 }
 
 /** Reset, clock and waits, for the HTTP routes and for `polymq/testing`. The methods take unchecked input and reject with BrokerError. */
@@ -201,9 +202,7 @@ export class TestApi {
     if (!this.#hasLeftovers || target !== this.#baseline) return warnings;
     // The declared resources cannot be told from the leftovers, so the first reset removes all and declares them again.
     await this.#baseline?.removeStored();
-    await this.#parts.setAliases();
-    for (const connector of this.#parts.connectors) await connector.declare();
-    await this.#parts.routes.declare();
+    await this.#parts.declare();
     this.#takeBaseline();
     this.#hasLeftovers = false;
     return warnings;

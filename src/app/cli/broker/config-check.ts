@@ -3,7 +3,10 @@ import { silentLog, type Log, type LogFields } from '../../../base/log.ts';
 import { BrokerError, describeError } from '../../../core/errors.ts';
 import { NO_DEFINITIONS, type Definitions } from '../../../core/recovery/definitions.ts';
 import { hasInitScripts } from '../../../ops/config/init-scripts.ts';
-import { findProblems } from '../../serving/rehearsal.ts';
+import { describeRefusal, placeOf } from '../../../ops/declarations/types.ts';
+import type { LoadedConfig } from '../../read-config.ts';
+import { rehearseStart } from '../../serving/rehearsal.ts';
+import { formatOutcome, waitingLine } from '../resources/declaration-text.ts';
 import type { Config } from '../../settings.ts';
 import { IN_MEMORY_WARNING } from '../../store/journal.ts';
 import type { ApiClient } from '../client/api-client.ts';
@@ -23,7 +26,7 @@ interface RunningState {
 
 /** Prints what `serve` would warn of, and rejects with what would stop it: on an empty store, or beside the broker that `api` reaches. */
 export async function checkConfig(
-  config: Config,
+  { config, sources }: LoadedConfig,
   terminal: Terminal,
   api: ApiClient | undefined,
 ): Promise<void> {
@@ -37,11 +40,29 @@ export async function checkConfig(
   // No timer or thread of a broker keeps the process alive, and a declaration may wait for one.
   const alive = setInterval(() => undefined, ALIVE_MS);
   try {
-    const { problems } = await checkFiles(config)
-      .then(() => findProblems({ config, clock, definitions, hasSurvivors: isNode, startLog: log }))
+    const outcome = await checkFiles(config)
+      .then(() =>
+        rehearseStart({
+          config,
+          declarationSources: sources,
+          clock,
+          definitions,
+          hasSurvivors: isNode,
+          startLog: log,
+        }),
+      )
       .catch((error: unknown) => {
         throw new CommandFailure(EXIT.usage, [describeError(error)]);
       });
+    const unchangeable = outcome.waiting.filter(({ action }) => action === 'replace');
+    const problems = [
+      ...outcome.stopping.map(describeRefusal),
+      ...unchangeable.map(
+        (one) => `${placeOf({ file: one.file, place: one.place ?? '' })}: ${waitingLine(one).slice(2)}`,
+      ),
+    ];
+    // Standard output has the configuration.
+    if (running !== undefined && problems.length === 0) terminal.error(formatOutcome(outcome, false));
     const refusals = running !== undefined && isNode ? await refusalsToJoin(config, running, clock, log) : [];
     const hints = running === undefined ? [EMPTY_STORE_HINT] : [];
     if (refusals.length + problems.length > 0)

@@ -20,6 +20,6 @@ export function configCommand(program: Command, terminal: Terminal): void {
     for (const { message } of warningsOf(loaded, terminal)) terminal.error(`polymq: warning: ${message}\n`);
     terminal.out(showConfig(SETTINGS, loaded.config, loaded.origins));
     const { checkConfig } = await import('./config-check.ts');
-    await checkConfig(loaded.config, terminal, asksBroker ? new ApiClient(command) : undefined);
+    await checkConfig(loaded, terminal, asksBroker ? new ApiClient(command) : undefined);
   });
 }

@@ -55,7 +55,7 @@ export async function createPrivateBroker(
   terminal: Terminal,
   { onStopRequest, filterLog }: { onStopRequest?: () => void; filterLog?: (log: Log) => Log },
 ): Promise<{ readonly root: SingleNodeRoot; readonly log: Log }> {
-  const { config, warnings } = await configOf(command, terminal, { isPrivate: true });
+  const { config, sources, warnings } = await configOf(command, terminal, { isPrivate: true });
   const { clock, interactive = false, unescaped = terminal } = terminal;
   const log = createLog(config.log, { write: unescaped.error, terminal: interactive });
   crashOnBugs(log);
@@ -66,6 +66,7 @@ export async function createPrivateBroker(
   const filtered = config.log.level === 'warn' ? (filterLog?.(log) ?? log) : log;
   const parts = {
     config,
+    declarationSources: sources,
     clock,
     ids: new SystemIds(),
     log: filtered,

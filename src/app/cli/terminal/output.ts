@@ -77,6 +77,8 @@ export const EXIT = {
   empty: 3,
   /** `polymq problems` has found some. */
   problems: 4,
+  /** The broker is not as a file declares. */
+  differs: 5,
   /** Ctrl-C or SIGTERM ended the command before it was done. Shells report the same code for Ctrl-C. */
   interrupted: 130,
 } as const;

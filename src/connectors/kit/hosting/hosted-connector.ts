@@ -12,7 +12,7 @@ import type {
   SavedResources,
 } from '../connector.ts';
 import type { CoreHooks } from '../core-hooks.ts';
-import type { ApplyDeclarations, DeclarationStep } from '../declaration-steps.ts';
+import type { DeclaredResources } from '../declared/declared-kinds.ts';
 import type { ConnectorResources } from '../resources/resources.ts';
 import { ProtocolUse, USED_KIND } from './protocol-use.ts';
 import type { HostedProtocol, OpenSession, ProtocolServer, SessionContext } from './protocol.ts';
@@ -31,7 +31,6 @@ export interface HostedParts extends PortsPlan {
   /** This node is the controller's leader already. */
   readonly leadsAtStart: boolean;
   readonly load: () => Promise<HostedProtocol>;
-  readonly applyDeclarations: ApplyDeclarations;
   readonly install: (hooks: CoreHooks) => void;
   /** Lets other protocols read its stored messages without its server. */
   readonly installTranslators: () => Promise<void>;
@@ -65,6 +64,7 @@ export class HostedConnector implements Connector {
   readonly #ports: Ports;
   readonly #loading = new Step<Loaded>();
   readonly #serverStart = new Step<void>();
+  readonly #takingOver = new Step<void>();
   readonly #leading = new Step<void>();
   readonly #sessions = new Map<string, Step<OpenSession>>();
   /** Set once it has restored its state and its hooks are installed. */
@@ -109,41 +109,33 @@ export class HostedConnector implements Connector {
       if (this.#loading.result === undefined) this.#load().catch((error: unknown) => this.#logFailure(error));
     });
     if (this.#server !== undefined || this.#use.isUsed) await this.#load();
-    const late = leadsAtStart ? await this.#takeOver() : [];
+    if (leadsAtStart) await this.takeOver();
     await this.#ports.bind();
-    if (leadsAtStart) await this.#becomeLeader(late);
     for (const address of this.#ports.addresses) announce(address);
     return this.#ports.addresses;
   }
 
+  takeOver(): Promise<void> {
+    return this.#takingOver.run(async () => this.#server?.takeOver?.());
+  }
+
+  async loadDeclared(): Promise<DeclaredResources> {
+    return (await this.#load()).server.declared?.() ?? { kinds: [], wanted: () => [] };
+  }
+
   async lead(): Promise<void> {
-    if (!this.#isLeader) await this.#becomeLeader(await this.#takeOver());
-  }
-
-  /** Applies the declarations that need no port, and returns the others. */
-  async #takeOver(): Promise<readonly DeclarationStep[]> {
-    await this.#server?.takeOver?.();
-    const steps = (await this.#server?.declarations()) ?? [];
-    await this.#parts.applyDeclarations(steps.filter(({ needsPorts }) => needsPorts !== true));
-    return steps.filter(({ needsPorts }) => needsPorts === true);
-  }
-
-  async #becomeLeader(late: readonly DeclarationStep[]): Promise<void> {
     this.#isLeader = true;
     if (this.#loading.result !== undefined) await this.#load();
-    await this.#parts.applyDeclarations(late);
-  }
-
-  async declare(): Promise<void> {
-    await this.#parts.applyDeclarations((await this.#server?.declarations()) ?? []);
   }
 
   async rehearse({ hasSurvivors }: { readonly hasSurvivors: boolean }): Promise<void> {
     if (this.#server === undefined) return;
-    const { server } = await this.#load();
-    if (!hasSurvivors) await server.takeOver?.();
-    await this.declare();
-    server.warnOfConfiguration?.();
+    await this.#load();
+    if (!hasSurvivors) await this.takeOver();
+  }
+
+  warnOfConfiguration(): void {
+    this.#server?.warnOfConfiguration?.();
   }
 
   /** Loads the code and starts the server, with its background work on the leader. */
@@ -185,7 +177,7 @@ export class HostedConnector implements Connector {
 
   async #loadSessions(listener: string): Promise<OpenSession> {
     await this.#starting;
-    await this.#context.routesStarted;
+    await this.#context.whenDeclared;
     const { protocol, server } = await this.#load();
     const { host, browserOrigins, ownPorts, bodies, clock, log } = this.#context;
     const open = await protocol.sessionsOf(listener, server.shared, {

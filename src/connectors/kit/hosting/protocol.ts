@@ -8,7 +8,6 @@ import type { ClientConnection } from '../../../transport/net/client-connection.
 import type { ProtocolClient } from '../access/clients.ts';
 import type { Address, Connector, ConnectorContext, ConnectorStatus } from '../connector.ts';
 import type { CoreHooks } from '../core-hooks.ts';
-import type { DeclarationStep } from '../declaration-steps.ts';
 import type { DeclaredResources } from '../declared/declared-kinds.ts';
 import type { PeerConnection } from '../../../transport/net/tcp-listener.ts';
 import type { Credentials } from '../access/logins.ts';
@@ -46,7 +45,7 @@ export interface HostedPorts {
   readonly startedAt: number;
 }
 
-/** What a protocol does apart from its connections. The host calls `restore`, `start`, `takeOver`, `declarations`, `lead`, `drain` and `stop`, in this order. */
+/** What a protocol does apart from its connections. The host calls `restore`, `start`, `takeOver`, `lead`, `drain` and `stop`, in this order. */
 export interface ProtocolServer<Shared = unknown> extends Pick<
   Connector,
   | 'loadResources'
@@ -69,12 +68,8 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   join?(): Promise<void>;
   /** On the controller's leader: puts in order what the former leader or the last run has left, before anything is declared. */
   takeOver?(): Promise<void>;
-  /**
-   * Lists what the configuration declares, and changes nothing. The host applies the steps on the controller's leader, again after a reset,
-   * and to a copy of the definitions in order to check them. So nothing else may fail because of the configuration once `start` has passed.
-   */
-  declarations(): readonly DeclarationStep[] | Promise<readonly DeclarationStep[]>;
   /** The resources that a file can declare. Their operations are called on the controller's leader, before `lead` and at any time after it. */
+  declarations?(): unknown;
   declared?(): DeclaredResources | Promise<DeclaredResources>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;

@@ -163,7 +163,7 @@ function migrationRoute(app: Routes, clients: ApiClients, { service }: ResourceA
   );
 }
 
-function callerOf(clients: ApiClients, request: FastifyRequest): Caller {
+export function callerOf(clients: ApiClients, request: FastifyRequest): Caller {
   return {
     clientId: clients.clientOf(request).principal,
     origin: originOfSocket(request.raw.socket, 'api'),

@@ -346,6 +346,22 @@ export const Topology = object({
       'The problems that belong to no resource of the map. Those about users and connections are only for administrators.',
     ),
   ),
+  declarationProblems: v.optional(
+    list(
+      object({
+        resource: v.optional(
+          object({
+            kind: text(),
+            id: v.optional(text('Absent if it was deleted.')),
+            type: text(),
+            name: text(),
+          }),
+        ),
+        ...Problem.entries,
+      }),
+      'Where the broker is not as its files declare. Only in the answer about problems.',
+    ),
+  ),
   unreachableNodes: integer('The cluster nodes whose problems are missing, because they have not answered.'),
 });
 

@@ -2,6 +2,7 @@
 // After a change, run `npm run generate -- openapi`.
 export * from './broker.ts';
 export * from './channels.ts';
+export * from './declarations.ts';
 export * from './groups.ts';
 export * from './messages.ts';
 export * from './protocols.ts';

@@ -136,6 +136,14 @@ export const ADMIN_RIGHTS = {
     detail: ({ params }) => (fieldIn(params, 'step') === 'import' ? '' : undefined),
   },
 
+  // Declarations
+  'POST /api/v1/declarations/plan': { needs: ITEM_BY_ITEM, audit: 'none' },
+  'POST /api/v1/declarations/apply': { needs: ITEM_BY_ITEM, audit: 'none' },
+  'GET /api/v1/declarations/runs/:id': {
+    needs: nothing('It does not find the runs of other users'),
+    audit: 'none',
+  },
+
   // Users
   'GET /api/v1/sign-in': SIGN_IN,
   'POST /api/v1/sign-in/start': SIGN_IN,

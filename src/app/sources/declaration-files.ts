@@ -1,0 +1,121 @@
+// Turns the sources of a configuration into the files that the reconciler applies, and checks those that arrive from elsewhere.
+import { readdir, stat } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import type { Log } from '../../base/log.ts';
+import { inSlices } from '../../base/slices.ts';
+import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
+import { invalidArgument } from '../../core/errors.ts';
+import { textOfPath } from '../../input/files/problem.ts';
+import { readEntries, readValue } from '../../ops/config/read-value.ts';
+import { ENVIRONMENT } from '../../ops/declarations/types.ts';
+import { digestOfLists, type VersionedFile } from '../../ops/declarations/versions.ts';
+import { DESCRIPTORS, valueAt, type Descriptor } from '../serving/connectors.ts';
+import { SETTINGS, type Config } from '../settings.ts';
+import type { DeclarationSource } from './declaration-sources.ts';
+import { identifierOf } from './entry-identity.ts';
+
+/** The keys of the lists that declare resources. */
+export function declaringKeys(connectors: readonly Descriptor[]): readonly string[] {
+  return ['aliases', ...connectors.flatMap(({ declared }) => declared.keys), 'routes'];
+}
+
+interface Reading {
+  readonly config: Config;
+  /** Absent if a program has given the configuration. */
+  readonly sources: readonly DeclarationSource[] | undefined;
+  /** The declarations of other connectors are left out. */
+  readonly connectors: readonly Descriptor[];
+  readonly log: Pick<Log, 'warn'>;
+}
+
+/** One file for each name. Rejects if a file that a declaration names cannot be read. */
+export async function readDeclarationFiles(reading: Reading): Promise<readonly VersionedFile[]> {
+  const { config, connectors, log } = reading;
+  const given = listsBySource(reading);
+  for (const { declared } of connectors) given.push(...((await declared.readFiles?.(config, log)) ?? []));
+  const named = connectors.flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
+  const files: VersionedFile[] = [];
+  for (const [name, parts] of Map.groupBy(given, ({ path }) =>
+    path === undefined ? ENVIRONMENT : basename(resolve(path)),
+  )) {
+    let lists: DeclaredLists = {};
+    for (const [key, entries = []] of parts.flatMap((part) => Object.entries(part.lists)))
+      lists = { ...lists, [key]: (lists[key] ?? []).concat(entries) };
+    const own = lists;
+    for (const { declared } of connectors) lists = (await declared.withContents?.(lists)) ?? lists;
+    const paths = parts.flatMap(({ path }) => (path === undefined ? [] : resolve(path)));
+    const [path] = paths;
+    const hasContents = Object.keys(own).some((key) => own[key] !== lists[key]);
+    const times = await Promise.all([...paths, ...(hasContents ? named : [])].map(lastWriteOf));
+    const writtenAt = path === undefined ? undefined : Math.max(...times);
+    files.push({ name, path, lists, writtenAt, digest: await digestOfLists(lists) });
+  }
+  return files;
+}
+
+function listsBySource({
+  config,
+  sources,
+  connectors,
+}: Reading): { readonly path: string | undefined; readonly lists: DeclaredLists }[] {
+  const settings = SETTINGS.filter(({ key }) => declaringKeys(connectors).includes(key));
+  const whole = new Map(settings.map(({ key, path }) => [key, valueAt(config, path) as readonly unknown[]]));
+  // An import's fields are merged with those that other sources give the same resource, so each source declares the merged entry.
+  const merges = sources?.some(({ kind }) => kind === 'import') === true && sources.length > 1;
+  return (sources ?? [{ kind: 'environment', declarations: whole }]).map((source) => ({
+    path: source.kind === 'environment' ? undefined : source.path,
+    lists: Object.fromEntries(
+      settings.flatMap((setting) => {
+        const entries = source.declarations.get(setting.key) ?? [];
+        if (entries.length === 0) return [];
+        if (!merges) return [[setting.key, entries]];
+        const identify = identifierOf(setting);
+        const merged = Map.groupBy(whole.get(setting.key) ?? [], identify);
+        const mergedOf = (entry: unknown): unknown => {
+          const [only, second] = merged.get(identify(entry)) ?? [];
+          return only === undefined || second !== undefined ? entry : only;
+        };
+        return [[setting.key, entries.map(mergedOf)]];
+      }),
+    ),
+  }));
+}
+
+/** When a file, or any file in a folder, got its present content on this host. A copy may have kept an older modification time. */
+async function lastWriteOf(path: string): Promise<number> {
+  const names = await readdir(path).catch(() => []);
+  const all = await Promise.all(
+    [path, ...names.map((name) => join(path, name))].map((one) => stat(one).catch(() => undefined)),
+  );
+  return all.reduce((latest, one) => Math.max(latest, one?.ctimeMs ?? 0), 0);
+}
+
+/** Checks the lists that a client or another node has sent, as a file's are checked. Rejects with `invalid-argument`. */
+export async function checkLists(
+  given: DeclaredLists,
+  connectors: readonly Descriptor[],
+): Promise<DeclaredLists> {
+  const lists: Record<string, unknown[]> = {};
+  for (const [key, entries = []] of Object.entries(given)) {
+    const setting = SETTINGS.find((one) => one.key === key && declaringKeys(DESCRIPTORS).includes(key));
+    if (setting === undefined)
+      throw invalidArgument(`${key} is no list of resources that this broker knows.`);
+    if (entries.length > 0 && !declaringKeys(connectors).includes(key)) {
+      const [setting = ''] = DESCRIPTORS.find(({ declared }) => declared.keys.includes(key))?.switches ?? [];
+      throw invalidArgument(
+        `${key} cannot be applied, because its protocol is off on the broker. Set ${setting} there.`,
+      );
+    }
+    const checked: unknown[] = (lists[key] = []);
+    await inSlices(entries, (entry) => {
+      const read = readEntries(setting, [entry])?.checked;
+      const [problem] = read === undefined ? readValue(setting, [entry]).problems : [];
+      if (read === undefined)
+        throw invalidArgument(
+          `${key}[${checked.length}]${textOfPath(problem?.path.slice(1) ?? [])} ${problem?.text ?? 'is invalid'}`,
+        );
+      checked.push(...read);
+    });
+  }
+  return lists;
+}

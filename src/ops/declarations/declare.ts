@@ -1,0 +1,260 @@
+// The first half of a run: creates the declared resources that are missing, and makes the others as declared.
+import {
+  FixedFields,
+  type DeclaredKind,
+  type Present,
+} from '../../connectors/kit/declared/declared-kinds.ts';
+import { invalidArgument } from '../../core/errors.ts';
+import { claimOf, IMPLIED, keyOf, LEFT_OVER } from './marks.ts';
+import { MissingLinks } from './references.ts';
+import type { Run } from './run.ts';
+import { changesBetween, isSameState } from './states.ts';
+import type { Item } from './survey.ts';
+import { placeOf, type Step } from './types.ts';
+
+/** A declaration whose resource exists. */
+interface Existing {
+  readonly item: Item;
+  readonly id: string;
+  /** Absent if this run has created it. */
+  readonly before: Present | undefined;
+}
+
+export class Declarer {
+  readonly #run: Run;
+  readonly #kinds = new Map<string, DeclaredKind>();
+  /** By the key of a resource: the first declaration of it that this run has come to. */
+  readonly #declared = new Map<string, Item>();
+  /** Their links are checked at the end, when everything exists that will. */
+  readonly #linking: (readonly [Item, Present])[] = [];
+  /** A removal may have taken other resources along. */
+  #hasReplaced = false;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  async declareAll(): Promise<void> {
+    const run = this.#run;
+    const { items } = run.parts.survey;
+    for (const item of items)
+      if (item.isSettled && item.id !== undefined && item.claim !== IMPLIED)
+        this.#declared.getOrInsert(keyOf({ kind: item.kind, id: item.id }), item);
+    const deferred: Existing[] = [];
+    for (const item of items) {
+      await run.yieldTurn();
+      if (!this.#isSettled(item))
+        await this.#attempt(item, async () => {
+          const existing = await this.#create(item);
+          if (item.withoutReferences === undefined) await this.#finish(existing);
+          else deferred.push(existing);
+        });
+      run.advance();
+    }
+    for (const existing of deferred) {
+      await run.yieldTurn();
+      await this.#attempt(existing.item, () => this.#finish(existing));
+    }
+    await this.#checkLinks();
+  }
+
+  #isSettled(item: Item): boolean {
+    if (!item.isSettled || !this.#hasReplaced || item.id === undefined) return item.isSettled;
+    const { kinds, marks } = this.#run.parts;
+    const mark = marks.get(keyOf({ kind: item.kind, id: item.id }));
+    return isSameState(kinds.present(item)?.state, mark?.state ?? {});
+  }
+
+  async #attempt(item: Item, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (caught) {
+      this.#run.refuse(item, this.#run.parts.kinds.get(item.kind).group, caught);
+    }
+  }
+
+  #kindOf({ kind }: Item): DeclaredKind {
+    return this.#kinds.getOrInsertComputed(kind, () => {
+      const { kinds, survey } = this.#run.parts;
+      const { declared } = kinds.get(kind);
+      if (declared.during === undefined) return declared;
+      const wanted = survey.items.filter((one) => one.kind === kind).map(({ definition }) => definition);
+      const leaving = survey.leaving.filter(
+        ({ mark, files }) =>
+          mark.kind === kind && mark.claims.length === files.length && !survey.wanted.has(keyOf(mark)),
+      );
+      return declared.during({ wanted, leaving: leaving.map(({ mark }) => mark.id) });
+    });
+  }
+
+  /** Creates the resource if it is missing. */
+  async #create(item: Item): Promise<Existing> {
+    const kind = this.#kindOf(item);
+    const known = kind.idOf(item.definition);
+    const before = known === undefined ? undefined : kind.present(known);
+    if (known !== undefined && before !== undefined) {
+      if (!this.#run.sees(before) && item.claim !== IMPLIED) this.#run.requireControl(before);
+      return { item, id: known, before };
+    }
+    await kind.create(this.#run.actor, item.withoutReferences ?? item.definition);
+    return { item, id: this.#presentOf(item).id, before: undefined };
+  }
+
+  #presentOf(item: Item): { readonly id: string; readonly present: Present } {
+    const kind = this.#kindOf(item);
+    const id = kind.idOf(item.definition);
+    const present = id === undefined ? undefined : kind.present(id);
+    if (id === undefined || present === undefined)
+      throw invalidArgument(`the ${kind.type} was deleted while it was being declared`);
+    return { id, present };
+  }
+
+  /** Makes the resource as declared, and marks it. */
+  async #finish(existing: Existing): Promise<void> {
+    const { item, before } = existing;
+    const run = this.#run;
+    const rival = this.#rivalOf(existing);
+    let replaced: Pick<Step, 'action' | 'messages'> | undefined;
+    try {
+      if (item.claim !== IMPLIED && (before !== undefined || item.withoutReferences !== undefined))
+        await this.#kindOf(item).conform(run.actor, existing.id, item.definition);
+    } catch (caught) {
+      if (!(caught instanceof FixedFields) || before === undefined) throw caught;
+      if (rival !== undefined) throw conflictWith(rival, caught.fields);
+      replaced = await this.#replace({ ...existing, before }, caught.fields);
+      if (replaced === undefined) return;
+    }
+    const { id, present } = this.#presentOf(item);
+    const changes = before === undefined ? undefined : changesBetween(before.state, present.state);
+    if (rival !== undefined && changes !== undefined && changes.length > 0)
+      throw conflictWith(
+        rival,
+        changes.map(({ field }) => field),
+      );
+    const isNewClaim = claimOf(run.parts.marks.get(keyOf({ kind: item.kind, id })), item.file) === undefined;
+    if (changes?.length === 0 && replaced === undefined) {
+      if (item.claim === IMPLIED && run.parts.marks.get(keyOf({ kind: item.kind, id })) === undefined) return;
+      if (isNewClaim && item.claim !== IMPLIED) {
+        run.requireControl(present);
+        run.adopted++;
+      }
+    } else {
+      const action = before === undefined ? 'create' : 'change';
+      run.record({ ...this.#stepOf(item, id, present), action, changes, ...replaced });
+    }
+    this.#mark(item, id, present, undefined);
+  }
+
+  #stepOf(item: Item, id: string, { name }: Present): Omit<Step, 'action'> {
+    return { kind: item.kind, type: this.#kindOf(item).type, id, name, file: item.file, place: item.place };
+  }
+
+  /** Says where the resource is also declared, in other words. That is a conflict only if this declaration changes it. */
+  #rivalOf({ item, id }: Existing): string | undefined {
+    if (item.claim === IMPLIED) return undefined;
+    const { marks, survey } = this.#run.parts;
+    const key = keyOf({ kind: item.kind, id });
+    const first = this.#declared.getOrInsert(key, item);
+    if (first.claim !== item.claim) return `at ${placeOf(first)}`;
+    if (item.isUnchanged) return undefined;
+    const isInRun = (file: string): boolean => survey.markCounts.has(file);
+    const [file] =
+      marks
+        .get(key)
+        ?.claims.find(
+          ([name, claim]) => !isInRun(name) && ![LEFT_OVER, IMPLIED, item.claim].includes(claim),
+        ) ?? [];
+    return file === undefined ? undefined : `by ${file}`;
+  }
+
+  /** Removes the resource and creates it again. Returns undefined if that has to wait. */
+  async #replace(
+    { item, id, before }: Existing & { readonly before: Present },
+    fields: readonly string[],
+  ): Promise<Pick<Step, 'action' | 'messages'> | undefined> {
+    const run = this.#run;
+    const { prunes, survey } = run.parts;
+    const resource = { kind: item.kind, id };
+    run.requireControl(before);
+    const attached = (await run.dependentsOf(resource)).filter(
+      ({ relation }) => relation === 'source' || relation === 'target',
+    );
+    const foreign = attached.filter((one) => !survey.wanted.has(keyOf(one)) && !run.isLeaving(one));
+    // A topic's subscriptions go with it.
+    const holders = [resource, ...attached.filter(({ relation }) => relation === 'source')];
+    const counts = await Promise.all(holders.map((one) => run.countMessages(one)));
+    const messages = counts.includes(undefined)
+      ? undefined
+      : counts.reduce((sum = 0, count = 0) => sum + count);
+    if (!prunes || foreign.length > 0) {
+      const why = `${fields.join(', ')} can be changed only by creating it again`;
+      const reason =
+        foreign.length === 0 ? why : `${why}, which would cut off ${run.nameDependents(foreign)}`;
+      const needsPrune = foreign.length === 0;
+      run.waiting.push({
+        ...this.#stepOf(item, id, before),
+        action: 'replace',
+        messages,
+        reason,
+        needsPrune,
+      });
+      this.#mark(item, id, before, fields);
+      return undefined;
+    }
+    const kind = this.#kindOf(item);
+    this.#hasReplaced = true;
+    await kind.remove(run.actor, id, false);
+    await kind.create(run.actor, item.definition);
+    return { action: 'replace', messages };
+  }
+
+  #mark(item: Item, id: string, present: Present, fixedFields: readonly string[] | undefined): void {
+    const run = this.#run;
+    const { marks, kinds } = run.parts;
+    const { kind, file, claim } = item;
+    const key = keyOf({ kind, id });
+    const old = marks.get(key);
+    const others = (old?.claims ?? []).filter(([name, one]) => name !== file && one !== LEFT_OVER);
+    const isDeclaredToo = claim === IMPLIED && this.#declared.get(key)?.file === file;
+    const claims = isDeclaredToo ? (old?.claims ?? []) : [...others, [file, claim] as const].sort();
+    const kept =
+      claim === IMPLIED && old !== undefined && item.id === id ? old : { state: present.state, fixedFields };
+    marks.set(key, { ...kept, kind, id, group: kinds.get(kind).group, name: present.name, claims });
+    if (fixedFields !== undefined || claim === IMPLIED) return;
+    this.#linking.push([item, present]);
+    const label = `${this.#kindOf(item).type} '${present.name}'`;
+    for (const link of present.links)
+      run.newDependents.getOrInsert(keyOf(link), []).push({
+        kind,
+        id,
+        relation: link.relation,
+        label,
+        isVisibleTo: (client) => present.isVisibleTo(client),
+      });
+  }
+
+  async #checkLinks(): Promise<void> {
+    const run = this.#run;
+    const { target, kinds } = run.parts;
+    const links = new MissingLinks(target, kinds);
+    for (const [item, present] of this.#linking) {
+      if (present.links.length === 0) continue;
+      await run.yieldTurn();
+      await this.#attempt(item, async () => {
+        for (const link of present.links) {
+          const missing = await links.find(link);
+          if (missing !== undefined)
+            throw invalidArgument(
+              `it refers to the ${missing}, which is neither declared nor present. Correct the name, or declare it`,
+            );
+        }
+      });
+    }
+  }
+}
+
+function conflictWith(rival: string, fields: readonly string[]): Error {
+  return invalidArgument(
+    `it is also declared ${rival}, with another value of ${fields.join(', ')}. Declare it in one place, or alike in both`,
+  );
+}

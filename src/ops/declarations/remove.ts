@@ -1,0 +1,158 @@
+// The second half of a run: removes the resources that have left their files, as far as no message is lost and nothing else needs them.
+import type { Present } from '../../connectors/kit/declared/declared-kinds.ts';
+import { invalidArgument } from '../../core/errors.ts';
+import { keyOf, LEFT_OVER, type Mark } from './marks.ts';
+import type { Dependent } from './references.ts';
+import type { Run } from './run.ts';
+import type { Leaving } from './survey.ts';
+import type { Step } from './types.ts';
+
+/** How often a run pauses for the consumers of subscriptions that are to go. */
+const PAUSES_MAX = 20;
+
+/** A resource that no file declares any more. */
+interface Undeclared {
+  readonly mark: Mark;
+  readonly file: string;
+  readonly present: Present;
+  readonly dependents: readonly Dependent[];
+  messages: number | undefined;
+}
+
+export class Remover {
+  readonly #run: Run;
+  /** By key. A resource leaves this when it turns out that it has to stay. */
+  readonly #going = new Map<string, Undeclared>();
+  #pauses = 0;
+
+  constructor(run: Run) {
+    this.#run = run;
+  }
+
+  async removeAll(): Promise<void> {
+    const run = this.#run;
+    for (const leaving of run.parts.survey.leaving) {
+      await run.yieldTurn();
+      await this.#attempt(leaving.mark, leaving.files[0] ?? '', () => this.#examine(leaving));
+    }
+    // Each resource that stays may keep the ones to which it links.
+    for (let size = -1; size !== this.#going.size;) {
+      size = this.#going.size;
+      for (const one of this.#going.values()) {
+        await run.yieldTurn();
+        this.#keepIfNeeded(one);
+      }
+    }
+    for (const one of this.#going.values()) {
+      await run.yieldTurn();
+      await this.#attempt(one.mark, one.file, () => this.#remove(one));
+      run.advance();
+    }
+  }
+
+  async #attempt(mark: Mark, file: string, work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (caught) {
+      const { kinds } = this.#run.parts;
+      const present = kinds.present(mark);
+      const what = present === undefined || this.#run.sees(present) ? ` '${mark.name}'` : '';
+      const place = `the ${kinds.get(mark.kind).declared.type}${what}, which is no longer declared`;
+      this.#going.delete(keyOf(mark));
+      this.#run.refuse({ file, place, isUnchanged: true }, mark.group, caught);
+    }
+  }
+
+  async #examine({ mark: surveyed, files }: Leaving): Promise<void> {
+    const run = this.#run;
+    const { marks, kinds, prunes } = run.parts;
+    const key = keyOf(surveyed);
+    const mark = marks.get(key);
+    const present = kinds.present(surveyed);
+    if (mark === undefined) return;
+    if (present !== undefined && !run.sees(present))
+      throw invalidArgument(
+        'you may not see it. If another team has a file of this name, give yours another with --name',
+      );
+    const others = mark.claims.filter(([file]) => !files.includes(file));
+    if (present === undefined || others.some(([, claim]) => claim !== LEFT_OVER)) {
+      if (present !== undefined) run.requireControl(present);
+      marks.set(key, { ...mark, claims: others });
+      return;
+    }
+    const dependents = await run.dependentsOf(mark);
+    const one = { mark, file: files[0] ?? '', present, dependents, messages: await run.countMessages(mark) };
+    this.#going.set(key, one);
+    if (prunes) return;
+    if (!present.isStore) await this.#awaitConsumers(one);
+    if (present.isStore || (one.messages ?? 0) > 0) this.#keep(one, undefined);
+  }
+
+  /** A subscription under traffic is empty now and then. */
+  async #awaitConsumers(one: Undeclared): Promise<void> {
+    const { pause } = this.#run.parts;
+    while (pause !== undefined && (one.messages ?? 0) > 0 && this.#pauses++ < PAUSES_MAX) {
+      await pause();
+      one.messages = await this.#run.countMessages(one.mark);
+    }
+  }
+
+  /** Returns whether a resource that stays needs this one. */
+  #keepIfNeeded(one: Undeclared): boolean {
+    const staying = one.dependents.filter((dependent) => !this.#going.has(keyOf(dependent)));
+    if (staying.length > 0) this.#keep(one, staying);
+    return staying.length > 0;
+  }
+
+  #keep(one: Undeclared, dependents: readonly Dependent[] | undefined): void {
+    const run = this.#run;
+    const { mark, file, present } = one;
+    const isForeign = (dependent: Dependent): boolean => !run.isLeaving(dependent);
+    const blocking = dependents ?? one.dependents.filter(isForeign);
+    const holds = present.isStore ? 'senders may still use it' : 'it holds messages';
+    const reason =
+      blocking.length > 0
+        ? `${run.nameDependents(blocking)} still ${blocking.length === 1 ? 'refers' : 'refer'} to it`
+        : holds;
+    run.requireControl(present);
+    this.#going.delete(keyOf(mark));
+    const needsPrune = !run.parts.prunes && !blocking.some(isForeign);
+    run.waiting.push({ ...this.#stepOf(one), reason, needsPrune });
+    run.parts.marks.set(keyOf(mark), { ...mark, claims: [[file, LEFT_OVER]], fixedFields: undefined });
+  }
+
+  async #remove(one: Undeclared): Promise<void> {
+    const run = this.#run;
+    const { kinds, marks, prunes } = run.parts;
+    const { mark } = one;
+    if (this.#keepIfNeeded(one)) return;
+    try {
+      await kinds.get(mark.kind).declared.remove(run.actor, mark.id, !prunes);
+    } catch (caught) {
+      if (prunes || kinds.errorOf(mark.group, caught).kind !== 'precondition') throw caught;
+      // A message has just arrived.
+      one.messages = await run.countMessages(mark);
+      await this.#awaitConsumers(one);
+      if (one.messages === 0 && run.parts.pause !== undefined && this.#pauses++ < PAUSES_MAX)
+        return this.#remove(one);
+      this.#keep(one, undefined);
+      return;
+    }
+    marks.set(keyOf(mark), undefined);
+    run.record(this.#stepOf(one));
+  }
+
+  #stepOf({ mark: { kind, id }, file, present, messages }: Undeclared): Step {
+    const { type } = this.#run.parts.kinds.get(kind).declared;
+    const canHold = present.queues.length + present.logs.length > 0;
+    return {
+      action: 'remove',
+      kind,
+      type,
+      id,
+      name: present.name,
+      file,
+      ...(canHold && { messages }),
+    };
+  }
+}

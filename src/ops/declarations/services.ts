@@ -1,0 +1,58 @@
+import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.ts';
+import { json, TEXT, type Codec } from '../../core/ports/service-codecs.ts';
+import { declareService, type Call } from '../../core/ports/services.ts';
+import type { Json } from '../api/responses/json.ts';
+import type { Caller } from '../resources/types.ts';
+import type { DeclarationFile, NodeConfiguration } from './types.ts';
+import type { NodeVersions } from './versions.ts';
+
+/** How long a node may take to answer, and to apply another's files. */
+const TIMEOUTS_MS = { answer: 3_000, apply: 600_000 } as const;
+
+/** The numbers in a declaration keep every digit. */
+function exactJson<T>(): Codec<T> {
+  return {
+    encode: (call) => TEXT.encode(stringifyExactJson(call)),
+    decode(bytes) {
+      const text = TEXT.decode(bytes);
+      return keepingNumbers(JSON.parse(text) as T, text);
+    },
+  };
+}
+
+/** The lists of its files have not been checked yet. */
+export interface RunRequest {
+  readonly do: 'plan' | 'apply';
+  readonly files: readonly DeclarationFile[];
+  readonly prune: boolean;
+}
+
+export type RunCall = readonly [Caller, RunRequest | { readonly do: 'poll'; readonly id: string }];
+
+/** Begins `polymq plan` or `apply` on the controller's leader, or waits for its result. */
+export const DECLARATION_RUNS = declareService<Call<RunCall, Json<'DeclarationRun'>>>({
+  name: 'admin.declarations',
+  since: '0.9.0',
+  target: 'leader',
+  request: exactJson(),
+  answer: json(),
+});
+
+/** `applied`: the node's files are those that run. `send`: the leader needs their contents. `later`: ask again. */
+export type OfferAnswer = 'applied' | 'send' | 'later';
+
+export type ConfigurationCall =
+  | Call<{ readonly do: 'versions' }, (NodeVersions & { readonly leads: boolean }) | undefined>
+  | Call<{ readonly do: 'offer'; readonly node: NodeVersions }, OfferAnswer | undefined>
+  | Call<{ readonly do: 'submit'; readonly node: NodeConfiguration }, OfferAnswer | undefined>;
+
+/** Tells which versions of its files a node has, and brings a node's files to the controller's leader. */
+export const CONFIGURATIONS = declareService<ConfigurationCall>({
+  name: 'ops.configurations',
+  since: '0.9.0',
+  target: 'node',
+  isOptional: true,
+  request: exactJson(),
+  answer: json(),
+  timeoutMs: (request) => (request.do === 'versions' ? TIMEOUTS_MS.answer : TIMEOUTS_MS.apply),
+});
