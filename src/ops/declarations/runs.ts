@@ -79,6 +79,8 @@ export class Runs {
     onProgress: Edit['onProgress'],
   ): Promise<Json<'DeclarationResult'>> {
     const { reconciler, checkLists, live, clock } = this.#parts;
+    if (new Set(request.files.map(({ name }) => name)).size < request.files.length)
+      throw new BrokerError('invalid-argument', 'The files must have different names.');
     const files: VersionedFile[] = [];
     for (const { name, path, lists: given } of request.files) {
       const lists = await checkLists(given);

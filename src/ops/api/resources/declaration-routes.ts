@@ -1,6 +1,5 @@
 import * as v from 'valibot';
-import { filledText, structure, tableOf } from '../../../input/schemas/shapes.ts';
-import { ENVIRONMENT } from '../../declarations/types.ts';
+import { filledText, structure, tableOf, textLike } from '../../../input/schemas/shapes.ts';
 import type { ResourceService } from '../../resources/resource-service.ts';
 import { readBody } from '../messages/message-json.ts';
 import type { ApiClients } from '../requests/clients.ts';
@@ -10,29 +9,16 @@ import { callerOf } from './resource-routes.ts';
 /** About 100,000 resources. */
 const DECLARATIONS_BYTES_MAX = 32 * 1024 * 1024;
 const FILES_MAX = 1_000;
-const NAME_CHARS_MAX = 255;
 const PATH_CHARS_MAX = 4_096;
 
 const file = structure({
-  name: v.pipe(
-    filledText,
-    v.maxLength(NAME_CHARS_MAX),
-    v.check((name) => name !== ENVIRONMENT && !/\p{Cc}/u.test(name), 'is not allowed as the name of a file'),
-  ),
+  name: textLike(/^[^(].{0,254}$/, 'up to 255 characters, of which the first is no parenthesis'),
   path: v.optional(v.pipe(filledText, v.maxLength(PATH_CHARS_MAX))),
   lists: tableOf(v.array(v.unknown())),
 });
 
 export const declarationsBody = structure({
-  files: v.pipe(
-    v.array(file),
-    v.nonEmpty(),
-    v.maxLength(FILES_MAX),
-    v.check(
-      (files) => new Set(files.map(({ name }) => name)).size === files.length,
-      'must have different names',
-    ),
-  ),
+  files: v.pipe(v.array(file), v.nonEmpty(), v.maxLength(FILES_MAX)),
   prune: v.optional(v.boolean(), false),
 });
 

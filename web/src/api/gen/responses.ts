@@ -204,6 +204,43 @@ export type ConsumerTimeout = {
   readonly message: string;
   /** The consumers that were ready. */ readonly ready: number;
 };
+export type DeclarationResult = {
+  /** What was done or, in a plan, would be, in that order. */ readonly steps: ReadonlyArray<DeclarationStep>;
+  /** The removals and replacements that are left undone. */ readonly waiting: ReadonlyArray<DeclarationStep>;
+  /** What cannot be applied. */ readonly refusals: ReadonlyArray<{
+    readonly file: string;
+    readonly place: string;
+    readonly reason: string;
+  }>;
+  /** The resources that were as declared already, and are now known as those of the file. */ readonly adopted: number;
+  /** False for a plan, and if a refusal has kept the broker from changing anything. */ readonly isApplied: boolean;
+};
+export type DeclarationRun = {
+  readonly id: string;
+  /** Present while it runs. */ readonly progress?: {
+    readonly phase: "reading" | "planning" | "applying";
+    readonly done: number;
+    readonly total: number;
+  };
+  readonly result?: DeclarationResult;
+};
+export type DeclarationStep = {
+  /** `replace` removes the resource and creates it again. */ readonly action: "create" | "change" | "replace" | "remove";
+  /** Such as `sqs-queue`. */ readonly kind: string;
+  /** Such as `SQS queue`. */ readonly type: string;
+  /** In a plan, an id that the broker assigns is only an example. */ readonly id: string;
+  readonly name: string;
+  /** The name of the file that declares it, or has declared it. */ readonly file: string;
+  /** Where the file declares it. */ readonly place?: string;
+  /** The fields that get another value. An absent value is not set. */ readonly changes?: ReadonlyArray<{
+    readonly field: string;
+    readonly from?: unknown;
+    readonly to?: unknown;
+  }>;
+  /** The messages that are deleted with it. Absent if it cannot hold any. */ readonly messages?: number;
+  /** Why the step has to wait. */ readonly reason?: string;
+  /** Of a step that waits: `prune` would do it. */ readonly needsPrune?: boolean;
+};
 /** A body and a key in a form that people can read. It is absent if neither needs decoding. */ export type DecodedBody = {
   /** The encodings that were removed, from the outside in. Empty if the body was not decoded. */ readonly encodings: ReadonlyArray<string>;
   /** Absent if it was not decoded. Avro and protobuf are shown as JSON. */ readonly body?: string;
@@ -1118,6 +1155,29 @@ export type Topology = {
   /** The number of nodes before the map was cut. */ readonly total: number;
   readonly truncated: boolean;
   /** The problems that belong to no resource of the map. Those about users and connections are only for administrators. */ readonly brokerProblems?: ReadonlyArray<Problem>;
+  /** Where the broker is not as its files declare. Only in the answer about problems. */ readonly declarationProblems?: ReadonlyArray<{
+    readonly resource?: {
+      readonly kind: string;
+      /** Absent if it was deleted. */ readonly id?: string;
+      readonly type: string;
+      readonly name: string;
+    };
+    /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
+    readonly message: string;
+    /** What to do. */ readonly advice?: string;
+    /** The action of this API that the advice refers to. */ readonly action?: "close-connection" | "move-message" | "reset-offsets";
+    /** When the broker first saw the lack of progress. Unix time in milliseconds. */ readonly since?: number;
+    /** The messages that wait. */ readonly waiting?: number;
+    /** The consumer that the message names, or a member's client id. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+    /** The IP address of a client that keeps reconnecting, or of a member of a group. */ readonly address?: string;
+    /** The message that blocks its group, or keeps coming back. Absent if it is only on disk. */ readonly messageId?: string;
+    /** That message's group, ordering key or session. */ readonly groupId?: string;
+    /** The subscription that has the problem, where it is shown for its topic. */ readonly related?: {
+      readonly kind: string;
+      readonly id: string;
+    };
+  }>;
   /** The cluster nodes whose problems are missing, because they have not answered. */ readonly unreachableNodes: number;
 };
 export type Trace = {
