@@ -3,6 +3,7 @@ import type { Connector } from '../../connectors/kit/connector.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import { DeclarationHost } from '../../ops/declarations/host.ts';
 import type { KindGroup, NodeConfiguration } from '../../ops/declarations/types.ts';
+import { digestOfLists } from '../../ops/declarations/versions.ts';
 import type { RouteHost } from '../../ops/routes/host.ts';
 import type { InstanceParts } from '../instance.ts';
 import { checkLists, readDeclarationFiles } from '../sources/declaration-files.ts';
@@ -33,12 +34,15 @@ export async function readNodeConfiguration({
   InstanceParts,
   'config' | 'declarationSources' | 'configWatch' | 'clock' | 'log'
 >): Promise<NodeConfiguration> {
-  const versions = await readDeclarationFiles({
+  const files = await readDeclarationFiles({
     config: configWatch?.latest ?? config,
     sources: configWatch?.latestSources ?? declarationSources,
     connectors: enabledConnectors(config),
     log,
   });
+  const versions = await Promise.all(
+    files.map(async (file) => ({ ...file, digest: await digestOfLists(file.lists) })),
+  );
   return { versions, readAt: configWatch?.readAt ?? clock.now() };
 }
 

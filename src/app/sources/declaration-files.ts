@@ -2,17 +2,20 @@
 import { readdir, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import type { Log } from '../../base/log.ts';
-import { inSlices } from '../../base/slices.ts';
+import { Slice } from '../../base/slices.ts';
 import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
-import { invalidArgument } from '../../core/errors.ts';
+import { invalidArgument, TooLarge } from '../../core/errors.ts';
 import { textOfPath } from '../../input/files/problem.ts';
 import { readEntries, readValue } from '../../ops/config/read-value.ts';
+import { decodeEntries, type EncodedLists } from '../../ops/declarations/encoded-lists.ts';
 import { ENVIRONMENT } from '../../ops/declarations/types.ts';
-import { digestOfLists, type VersionedFile } from '../../ops/declarations/versions.ts';
+import type { VersionedFile } from '../../ops/declarations/versions.ts';
 import { DESCRIPTORS, valueAt, type Descriptor } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import type { DeclarationSource } from './declaration-sources.ts';
 import { identifierOf } from './entry-identity.ts';
+
+const ENTRIES_MAX = 100_000;
 
 /** The keys of the lists that declare resources. */
 export function declaringKeys(connectors: readonly Descriptor[]): readonly string[] {
@@ -29,12 +32,14 @@ interface Reading {
 }
 
 /** One file for each name. Rejects if a file that a declaration names cannot be read. */
-export async function readDeclarationFiles(reading: Reading): Promise<readonly VersionedFile[]> {
+export async function readDeclarationFiles(
+  reading: Reading,
+): Promise<readonly Omit<VersionedFile, 'digest'>[]> {
   const { config, connectors, log } = reading;
   const given = listsBySource(reading);
   for (const { declared } of connectors) given.push(...((await declared.readFiles?.(config, log)) ?? []));
   const named = connectors.flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
-  const files: VersionedFile[] = [];
+  const files: Omit<VersionedFile, 'digest'>[] = [];
   for (const [name, parts] of Map.groupBy(given, ({ path }) =>
     path === undefined ? ENVIRONMENT : basename(resolve(path)),
   )) {
@@ -48,7 +53,7 @@ export async function readDeclarationFiles(reading: Reading): Promise<readonly V
     const hasContents = Object.keys(own).some((key) => own[key] !== lists[key]);
     const times = await Promise.all([...paths, ...(hasContents ? named : [])].map(lastWriteOf));
     const writtenAt = path === undefined ? undefined : Math.max(...times);
-    files.push({ name, path, lists, writtenAt, digest: await digestOfLists(lists) });
+    files.push({ name, path, lists, writtenAt });
   }
   return files;
 }
@@ -92,30 +97,37 @@ async function lastWriteOf(path: string): Promise<number> {
 
 /** Checks the lists that a client or another node has sent, as a file's are checked. Rejects with `invalid-argument`. */
 export async function checkLists(
-  given: DeclaredLists,
+  given: EncodedLists,
   connectors: readonly Descriptor[],
 ): Promise<DeclaredLists> {
   const lists: Record<string, unknown[]> = {};
-  for (const [key, entries = []] of Object.entries(given)) {
+  let count = 0;
+  for (const [key, texts] of Object.entries(given)) {
     const setting = SETTINGS.find((one) => one.key === key && declaringKeys(DESCRIPTORS).includes(key));
     if (setting === undefined)
       throw invalidArgument(`${key} is no list of resources that this broker knows.`);
-    if (entries.length > 0 && !declaringKeys(connectors).includes(key)) {
-      const [setting = ''] = DESCRIPTORS.find(({ declared }) => declared.keys.includes(key))?.switches ?? [];
+    if (texts.length > 0 && !declaringKeys(connectors).includes(key)) {
+      const [enable = ''] = DESCRIPTORS.find(({ declared }) => declared.keys.includes(key))?.switches ?? [];
       throw invalidArgument(
-        `${key} cannot be applied, because its protocol is off on the broker. Set ${setting} there.`,
+        `${key} cannot be applied, because its protocol is off on the broker. Set ${enable} there.`,
       );
     }
     const checked: unknown[] = (lists[key] = []);
-    await inSlices(entries, (entry) => {
-      const read = readEntries(setting, [entry])?.checked;
-      const [problem] = read === undefined ? readValue(setting, [entry]).problems : [];
-      if (read === undefined)
-        throw invalidArgument(
-          `${key}[${checked.length}]${textOfPath(problem?.path.slice(1) ?? [])} ${problem?.text ?? 'is invalid'}`,
+    const slice = new Slice();
+    for (const entries of decodeEntries(key, texts)) {
+      if (slice.isSpent()) await slice.next();
+      if ((count += entries.length) > ENTRIES_MAX)
+        throw new TooLarge(
+          `A file that is sent to the broker may have at most ${ENTRIES_MAX} entries. Split it.`,
         );
-      checked.push(...read);
-    });
+      const read = readEntries(setting, entries)?.checked;
+      if (read === undefined) {
+        const { path: [index, ...path] = [], text = 'is invalid' } =
+          readValue(setting, entries).problems[0] ?? {};
+        throw invalidArgument(`${key}[${checked.length + Number(index ?? 0)}]${textOfPath(path)} ${text}`);
+      }
+      for (const entry of read) checked.push(entry);
+    }
   }
   return lists;
 }

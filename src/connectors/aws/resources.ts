@@ -213,7 +213,8 @@ function topic(config: AwsConfig, name: string, { attributes, tags }: TopicRecor
 
 /** Reads a subscription without its filter policy, which is costly to compile. */
 function withoutFilter(key: string, record: SubscriptionRecord): Subscription {
-  const attributes = { RedrivePolicy: record.attributes['RedrivePolicy'] ?? '' };
+  const { RedrivePolicy } = record.attributes;
+  const attributes = RedrivePolicy === undefined ? {} : { RedrivePolicy };
   return readSubscription(key, { ...record, attributes }, 0);
 }
 

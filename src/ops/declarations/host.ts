@@ -6,6 +6,7 @@ import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds
 import { BrokerError } from '../../core/errors.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
 import type { Json } from '../api/responses/json.ts';
+import { encodeLists, type EncodedLists } from './encoded-lists.ts';
 import type { Leader } from './leader.ts';
 import { FILE_KIND } from './marks.ts';
 import type { Applied } from './reconciler.ts';
@@ -15,7 +16,7 @@ import type { NodeVersions } from './versions.ts';
 
 export interface HostParts {
   /** Checks the lists that a client or another node has sent. Rejects with `invalid-argument`. */
-  readonly checkLists: (lists: DeclaredLists) => Promise<DeclaredLists>;
+  readonly checkLists: (lists: EncodedLists) => Promise<DeclaredLists>;
   /** Writes the changes that a configuration has caused to the audit log. */
   readonly audit: (changes: readonly string[]) => void;
   /** Real time. */
@@ -178,9 +179,10 @@ export class DeclarationHost {
       one?.versions.every(({ digest }) => digest === '') === true;
     if (isEmpty(theirs) && isEmpty(this.#configuration)) return 'applied';
     const answer = await CONFIGURATIONS.ask(bus, leader, { do: 'offer', node: this.#versions });
-    return answer === 'send'
-      ? CONFIGURATIONS.ask(bus, leader, { do: 'submit', node: this.#configuration })
-      : answer;
+    if (answer !== 'send') return answer;
+    const { versions, readAt } = this.#configuration;
+    const files = versions.map((file) => ({ ...file, lists: encodeLists(file.lists) }));
+    return CONFIGURATIONS.ask(bus, leader, { do: 'submit', node: { versions: files, readAt } });
   }
 }
 

@@ -4,7 +4,7 @@ import { ConfiguredDeclarations, type ConfiguredParts } from './configured.ts';
 import type { HostParts } from './host.ts';
 import { Reconciler, type Applied, type ReconcilerParts } from './reconciler.ts';
 import { Runs } from './runs.ts';
-import type { OfferAnswer } from './services.ts';
+import type { OfferAnswer, Submitted } from './services.ts';
 import type { NodeConfiguration, Target } from './types.ts';
 import type { NodeVersions } from './versions.ts';
 
@@ -63,7 +63,7 @@ export class Leader {
     });
   }
 
-  async accept(node: string, { versions, readAt }: NodeConfiguration): Promise<OfferAnswer> {
+  async accept(node: string, { versions, readAt }: Submitted): Promise<OfferAnswer> {
     const checked: NodeConfiguration['versions'][number][] = [];
     for (const file of versions) checked.push({ ...file, lists: await this.#parts.checkLists(file.lists) });
     const isApplied = await this.#inTurn(() => this.configured.accept(node, { versions: checked, readAt }));

@@ -1,29 +1,20 @@
-import { keepingNumbers, stringifyExactJson } from '../../base/exact-json.ts';
-import { json, TEXT, type Codec } from '../../core/ports/service-codecs.ts';
+import { json } from '../../core/ports/service-codecs.ts';
 import { declareService, type Call } from '../../core/ports/services.ts';
 import type { Json } from '../api/responses/json.ts';
 import type { Caller } from '../resources/types.ts';
-import type { DeclarationFile, NodeConfiguration } from './types.ts';
-import type { NodeVersions } from './versions.ts';
+import type { EncodedLists } from './encoded-lists.ts';
+import type { DeclarationFile } from './types.ts';
+import type { NodeVersions, VersionedFile } from './versions.ts';
 
 /** How long a node may take to answer, and to apply another's files. */
 const TIMEOUTS_MS = { answer: 3_000, apply: 600_000 } as const;
 
-/** The numbers in a declaration keep every digit. */
-function exactJson<T>(): Codec<T> {
-  return {
-    encode: (call) => TEXT.encode(stringifyExactJson(call)),
-    decode(bytes) {
-      const text = TEXT.decode(bytes);
-      return keepingNumbers(JSON.parse(text) as T, text);
-    },
-  };
-}
+/** A file whose lists have not been checked yet. */
+export type Encoded<File extends DeclarationFile> = Omit<File, 'lists'> & { readonly lists: EncodedLists };
 
-/** The lists of its files have not been checked yet. */
 export interface RunRequest {
   readonly do: 'plan' | 'apply';
-  readonly files: readonly DeclarationFile[];
+  readonly files: readonly Encoded<DeclarationFile>[];
   readonly prune: boolean;
 }
 
@@ -34,17 +25,21 @@ export const DECLARATION_RUNS = declareService<Call<RunCall, Json<'DeclarationRu
   name: 'admin.declarations',
   since: '0.9.0',
   target: 'leader',
-  request: exactJson(),
+  request: json(),
   answer: json(),
 });
 
 /** `applied`: the node's files are those that run. `send`: the leader needs their contents. `later`: ask again. */
 export type OfferAnswer = 'applied' | 'send' | 'later';
 
+export interface Submitted extends NodeVersions {
+  readonly versions: readonly Encoded<VersionedFile>[];
+}
+
 export type ConfigurationCall =
   | Call<{ readonly do: 'versions' }, (NodeVersions & { readonly leads: boolean }) | undefined>
   | Call<{ readonly do: 'offer'; readonly node: NodeVersions }, OfferAnswer | undefined>
-  | Call<{ readonly do: 'submit'; readonly node: NodeConfiguration }, OfferAnswer | undefined>;
+  | Call<{ readonly do: 'submit'; readonly node: Submitted }, OfferAnswer | undefined>;
 
 /** Tells which versions of its files a node has, and brings a node's files to the controller's leader. */
 export const CONFIGURATIONS = declareService<ConfigurationCall>({
@@ -52,7 +47,7 @@ export const CONFIGURATIONS = declareService<ConfigurationCall>({
   since: '0.9.0',
   target: 'node',
   isOptional: true,
-  request: exactJson(),
+  request: json(),
   answer: json(),
   timeoutMs: (request) => (request.do === 'versions' ? TIMEOUTS_MS.answer : TIMEOUTS_MS.apply),
 });

@@ -2,6 +2,7 @@
 import type { Command } from 'commander';
 import type * as v from 'valibot';
 import { DeclarationRun, type DeclarationResult } from '../../../ops/api/responses/declarations.ts';
+import { encodeLists } from '../../../ops/declarations/encoded-lists.ts';
 import { describeRefusal, type DeclarationFile } from '../../../ops/declarations/types.ts';
 import { addImportOptions } from '../broker/import-options.ts';
 import { addApi, ApiClient } from '../client/api-client.ts';
@@ -68,7 +69,10 @@ async function run(
   terminal: Terminal,
 ): Promise<Result> {
   const api = new ApiClient(command);
-  const body = { files, prune: command.opts<Flags>().prune === true };
+  const body = {
+    files: files.map((file) => ({ ...file, lists: encodeLists(file.lists) })),
+    prune: command.opts<Flags>().prune === true,
+  };
   const lines = new Map<string, Progress>();
   let answer = await api.post(DeclarationRun, `declarations/${action}`, body);
   try {

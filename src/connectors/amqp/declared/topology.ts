@@ -165,10 +165,13 @@ function bindingOperations(context: AdminContext): ResourceOperations<Declared<'
     },
     create: async (actor, one) => call(await clientOf(context, actor, one.vhost), 'bind', bindingOf(one)),
     async delete(actor, resource) {
-      const { vhost, source } = resource.describe().definition as Declared<'bindings'>;
+      const { vhost, source, destination, destinationType } = resource.describe()
+        .definition as Declared<'bindings'>;
       const client = await clientOf(context, actor, vhost);
       // The stored binding is used, because JSON does not keep the types of its arguments.
-      for (const binding of [...client.vhost.bindingsFrom(source)])
+      const from = client.vhost.bindingsFrom(source);
+      const to = client.vhost.bindingsTo({ kind: destinationType, name: destination });
+      for (const binding of [...(from.size < to.size ? from : to)])
         if (bindingKey(vhost, binding) === resource.id) await call(client, 'unbind', binding);
     },
   };

@@ -7,14 +7,14 @@ import type { Routes } from '../security/declared-routes.ts';
 import { callerOf } from './resource-routes.ts';
 
 /** About 100,000 resources. */
-const DECLARATIONS_BYTES_MAX = 32 * 1024 * 1024;
+const DECLARATIONS_BYTES_MAX = 16 * 1024 * 1024;
 const FILES_MAX = 1_000;
 const PATH_CHARS_MAX = 4_096;
 
 const file = structure({
   name: textLike(/^[^(].{0,254}$/, 'up to 255 characters, of which the first is no parenthesis'),
   path: v.optional(v.pipe(filledText, v.maxLength(PATH_CHARS_MAX))),
-  lists: tableOf(v.array(v.unknown())),
+  lists: tableOf(v.array(v.string())),
 });
 
 export const declarationsBody = structure({

@@ -1,0 +1,310 @@
+import { describe, expect, it } from 'vitest';
+import { amqp, aws, useSite } from './rig.ts';
+
+const shop = (routingKey: string, more: object = {}) =>
+  amqp({
+    exchanges: [{ name: 'shop', type: 'topic' }],
+    queues: ['outside'],
+    bindings: [{ source: 'shop', destination: 'outside', routingKey }],
+    ...more,
+  });
+const limited = (length: number) => ({
+  queues: [{ name: 'outside', arguments: { 'x-max-length': length } }],
+});
+
+async function started() {
+  const site = useSite();
+  await site.start();
+  return site;
+}
+
+describe('plan and apply', () => {
+  it('shows the steps without doing them, does them, and then finds none', async () => {
+    const site = await started();
+    expect(await site.plan('shop.yaml', shop('#'))).toMatchObject({
+      code: 5,
+      out: expect.stringMatching(/^\+ create AMQP exchange 'shop'\n.*Plan: 3 to create\.\n$/s),
+    });
+    expect(await site.ids('amqp-queue')).toEqual([]);
+    expect(await site.apply('shop.yaml', shop('#'))).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('Applied: 3 created.'),
+    });
+    expect(await site.plan('shop.yaml', shop('#'))).toEqual({
+      code: 0,
+      out: 'Plan: no changes.\n',
+      error: '',
+    });
+  });
+
+  it('narrows a binding while its publishers run, and loses nothing that both keys match', async () => {
+    const site = await started();
+    await site.apply('shop.yaml', shop('#'));
+    const channel = await site.channel();
+    const state = { sent: 0, isApplied: false };
+    const applying = site.apply('shop.yaml', shop('partner.*')).finally(() => (state.isApplied = true));
+    for (; !state.isApplied; state.sent++) {
+      channel.publish('shop', 'partner.order', Buffer.from('x'));
+      await channel.waitForConfirms();
+    }
+    expect((await applying).out).toContain('Applied: 1 created, 1 removed.');
+    channel.publish('shop', 'salary.paid', Buffer.from('private'));
+    await channel.waitForConfirms();
+    expect((await channel.checkQueue('outside')).messageCount).toBe(state.sent);
+  });
+
+  it('returns a field that has left the file to its default, and shows both values', async () => {
+    const site = await started();
+    await site.apply(
+      'shop.yaml',
+      aws({ queues: [{ name: 'jobs', attributes: { DelaySeconds: 60 }, tags: { team: 'a' } }] }),
+    );
+    const { out } = await site.apply('shop.yaml', aws({ queues: ['jobs'] }));
+    expect(out).toContain('attributes.DelaySeconds: "60" → "0"');
+    expect(out).toContain('tags.team: "a" → not set');
+    expect(await site.get('resources/sqs-queue/jobs')).toMatchObject({
+      definition: { attributes: { DelaySeconds: '0' } },
+    });
+  });
+
+  it('keeps a queue that has left the file until --prune, and counts its messages first', async () => {
+    const site = await started();
+    await site.apply('shop.yaml', aws({ queues: ['jobs', 'idle'] }));
+    await site.cli('send', 'sqs.jobs', 'work');
+    const kept = await site.apply('shop.yaml', {});
+    expect(kept).toMatchObject({
+      code: 0,
+      out: expect.stringMatching(/'jobs' is no longer declared.*would remove it, with 1 message\./),
+    });
+    expect(await site.problems()).toEqual(['no-longer-declared idle', 'no-longer-declared jobs']);
+    expect((await site.plan('shop.yaml', {})).code).toBe(0);
+    expect(await site.plan('shop.yaml', {}, '--prune')).toMatchObject({
+      code: 5,
+      out: expect.stringContaining("- remove SQS queue 'jobs', which deletes 1 message"),
+    });
+    expect(await site.ids('sqs-queue')).toEqual(['idle', 'jobs']);
+    await site.apply('shop.yaml', {}, '--prune');
+    expect([await site.ids('sqs-queue'), await site.problems()]).toEqual([[], []]);
+  });
+
+  it('replaces a resource only with --prune, and gives it its bindings again', async () => {
+    const site = await started();
+    await site.apply('shop.yaml', shop('#', limited(5)));
+    await site.cli('send', 'amqp.default.outside', 'work');
+    const edited = { ...shop('#', limited(6)), aliases: [{ alias: 'second', channel: 'jobs' }] };
+    expect(await site.apply('shop.yaml', edited)).toMatchObject({
+      code: 5,
+      out: expect.stringMatching(/created alias 'second'.*would replace it, with 1 message/s),
+    });
+    expect(await site.problems()).toEqual(['needs-replacement outside']);
+    expect(await site.apply('shop.yaml', edited, '--prune')).toMatchObject({ code: 0 });
+    const channel = await site.channel();
+    channel.publish('shop', 'any', Buffer.from('x'));
+    await channel.waitForConfirms();
+    expect(await channel.assertQueue('outside', { arguments: { 'x-max-length': 6 } })).toMatchObject({
+      messageCount: 1,
+    });
+    expect((await site.plan('shop.yaml', edited)).out).toBe('Plan: no changes.\n');
+  });
+
+  it("leaves what a client's binding needs, even with --prune", async () => {
+    const site = await started();
+    await site.apply('shop.yaml', shop('#'));
+    const channel = await site.channel();
+    await channel.assertQueue('mine', { exclusive: true });
+    await channel.bindQueue('mine', 'shop', '#');
+    const fanout = shop('#', { exchanges: [{ name: 'shop', type: 'fanout' }] });
+    expect(await site.apply('shop.yaml', fanout, '--prune')).toMatchObject({
+      code: 5,
+      out: expect.stringMatching(/which would cut off AMQP binding 'shop to mine/),
+    });
+    expect((await site.apply('shop.yaml', {}, '--prune')).out).toMatch(
+      /'shop' is no longer declared.*'shop to mine.* still refers to it\.\n/,
+    );
+    channel.publish('shop', 'any', Buffer.from('x'));
+    await channel.waitForConfirms();
+    expect((await channel.checkQueue('mine')).messageCount).toBe(1);
+  });
+
+  it('removes queues that dead-letter to each other', async () => {
+    const site = await started();
+    const queue = (name: string, other: string) => ({
+      name,
+      deadLetter: { queue: other, maxReceiveCount: 2 },
+    });
+    await site.apply('shop.yaml', aws({ queues: [queue('a', 'b'), queue('b', 'a')] }));
+    expect((await site.apply('shop.yaml', {}, '--prune')).out).toContain('Applied: 2 removed.');
+  });
+
+  it.each([
+    ['an SNS subscription', aws({ topics: [{ name: 'sales', subscriptions: [{ queue: 'typo' }] }] })],
+    [
+      'a dead-letter exchange',
+      amqp({ queues: [{ name: 'jobs', arguments: { 'x-dead-letter-exchange': 'typo' } }] }),
+    ],
+    ["a route's target", { ...aws({ queues: ['jobs'] }), routes: [{ from: 'sqs.jobs', to: 'sqs.typo' }] }],
+  ])('changes nothing if %s refers to something missing', async (_what, file) => {
+    const site = await started();
+    const { code, error } = await site.apply('shop.yaml', {
+      ...file,
+      aliases: [{ alias: 'a', channel: 'b' }],
+    });
+    expect([code, error]).toEqual([
+      1,
+      expect.stringMatching(
+        /shop\.yaml: .*'typo', which is neither declared nor present.*Nothing was changed/s,
+      ),
+    ]);
+    expect(await site.ids('alias')).toEqual([]);
+  });
+
+  it('refuses two different declarations of one resource', async () => {
+    const site = await started();
+    const file = aws({ queues: ['jobs', { name: 'jobs', attributes: { DelaySeconds: 5 } }] });
+    expect((await site.apply('shop.yaml', file)).error).toContain(
+      'also declared at shop.yaml: connectors.aws.queues[0] (jobs)',
+    );
+  });
+
+  it('stops a removed route, and keeps what waits for a route until it is delivered', async () => {
+    const site = await started();
+    const resources = aws({ queues: ['orders', 'old'], topics: ['news'] });
+    const routes = [
+      { from: 'sqs.orders', to: 'sqs.old' },
+      { name: 'copy', from: 'sns.news', to: 'sqs.old', paused: true },
+    ];
+    await site.apply('shop.yaml', { ...resources, routes });
+    await site.cli('send', 'sns.news', 'waiting');
+    expect((await site.apply('shop.yaml', resources)).out).toMatch(
+      /route 'copy' is no longer declared, and stays because it holds messages/,
+    );
+    expect(await site.ids('route')).toEqual(['copy']);
+    await site.cli('resources', 'update', 'route', 'copy', '--set', 'paused=false');
+    expect((await site.apply('shop.yaml', resources)).out).toContain("- removed route 'copy'");
+    expect(await site.get('queues/sqs.old')).toMatchObject({ ready: 1 });
+  });
+
+  it('binds to a declared queue that is kept only in memory', async () => {
+    const site = await started();
+    const transient = { queues: [{ name: 'outside', durable: false }] };
+    await site.apply('shop.yaml', shop('a', transient));
+    expect((await site.plan('shop.yaml', shop('b', transient))).out).toContain(
+      'Plan: 1 to create, 1 to remove.',
+    );
+  });
+
+  it('takes the files of other tools, and says which settings it leaves out', async () => {
+    const site = await started();
+    const terraform = (delay: number) =>
+      `resource "aws_sqs_queue" "a" {\n name = "jobs"\n delay_seconds = ${delay}\n}\n`;
+    expect((await site.apply('infra/main.tf', terraform(1))).out).toContain("created SQS queue 'jobs'");
+    expect((await site.plan('infra/main.tf', terraform(2))).out).toContain(
+      'attributes.DelaySeconds: "1" → "2"',
+    );
+    expect((await site.plan('ports.yaml', aws({ port: 1234 }))).error).toContain(
+      "broker's own configuration can change them: connectors.aws.port",
+    );
+    expect(await site.apply('shop.yaml', '')).toMatchObject({
+      code: 2,
+      error: expect.stringContaining('empty'),
+    });
+  });
+
+  it('refuses the resources of a protocol that is off', async () => {
+    const site = useSite();
+    await site.start([], { CONNECTORS_AWS_ENABLE: 'false' });
+    expect(await site.apply('shop.yaml', aws({ queues: ['jobs'] }))).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('Set connectors.aws.enable there'),
+    });
+  });
+});
+
+describe('several files', () => {
+  const topics = (...names: readonly (string | object)[]) => aws({ topics: names });
+
+  it("leave each other's resources and those of clients alone, and may share one", async () => {
+    const site = await started();
+    await site.cli('resources', 'create', 'sns-topic', 'by-hand');
+    await site.apply('a.yaml', topics('a', 'shared'));
+    expect((await site.apply('b.yaml', topics('b', 'shared'))).out).toContain(
+      'Applied: 1 created, 1 adopted.',
+    );
+    expect((await site.apply('b.yaml', topics('b', { name: 'shared', tags: { a: 'b' } }))).error).toContain(
+      'also declared by a.yaml',
+    );
+    await site.apply('a.yaml', {}, '--prune');
+    expect(await site.ids('sns-topic')).toEqual(['b', 'by-hand', 'shared']);
+    await site.apply('b.yaml', {});
+    expect(await site.ids('sns-topic')).toEqual(['by-hand']);
+  });
+
+  it('of one name are not taken for each other', async () => {
+    const site = await started();
+    await site.apply('team-a/polymq.yaml', topics('a'));
+    expect(await site.apply('team-b/polymq.yaml', topics('b'))).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('--name'),
+    });
+    await site.apply('team-b/polymq.yaml', topics('b'), '--name', 'team-b');
+    expect((await site.apply('checkout/polymq.yaml', topics('a', 'c'))).code).toBe(0);
+    expect(await site.ids('sns-topic')).toEqual(['a', 'b', 'c']);
+  });
+});
+
+describe('rights', () => {
+  const users = [
+    { name: 'root', password: 'long-enough', admin: true },
+    {
+      name: 'ann',
+      password: 'long-enough',
+      manage: ['sqs.ann-*', 'sns.ann-*'],
+      read: ['sqs.ann-*', 'sqs.shown'],
+      write: ['sqs.ann-*'],
+    },
+  ];
+  const [ROOT, ANN] = ['root~long-enough', 'ann~long-enough'];
+  const secured = async () => {
+    const site = useSite();
+    await site.start([], { AUTHENTICATION_ENABLE: 'true', AUTHENTICATION_USERS: JSON.stringify(users) });
+    return site;
+  };
+
+  it("are the caller's, a refused step changes nothing, and the audit log has both", async () => {
+    const site = await secured();
+    const refused = await site.apply('ann.yaml', aws({ queues: ['ann-jobs', 'bob-jobs'] }), '--token', ANN);
+    expect(refused).toMatchObject({ code: 1, error: expect.stringContaining('queues[1] (bob-jobs)') });
+    expect(await site.ids('sqs-queue', ROOT)).toEqual([]);
+    expect((await site.apply('ann.yaml', aws({ queues: ['ann-jobs'] }), '--token', ANN)).code).toBe(0);
+    const { out } = await site.cli('audit', '--token', ROOT);
+    for (const entry of [
+      /denied.*ann.*sqs\.bob-jobs/,
+      /ann.*create sqs-queue ann-jobs/,
+      /ann.*apply ann\.yaml/,
+    ])
+      expect(out).toMatch(entry);
+  });
+
+  it("keep a user from reading, adopting or removing another's resources", async () => {
+    const site = await secured();
+    const hidden = { name: 'hidden', tags: { secret: 'classified' } };
+    await site.apply(
+      'root.yaml',
+      aws({ queues: [hidden, 'shown'], topics: ['private-topic'] }),
+      '--token',
+      ROOT,
+    );
+    const attempts = [
+      await site.plan('ann.yaml', aws({ queues: ['hidden'] }), '--token', ANN),
+      await site.apply('ann.yaml', aws({ queues: ['shown'] }), '--token', ANN),
+      await site.apply('root.yaml', {}, '--token', ANN, '--prune'),
+    ];
+    expect(attempts.map(({ code }) => code)).toEqual([1, 1, 1]);
+    expect(JSON.stringify(attempts)).not.toMatch(/classified|private-topic/);
+    await site.cli('resources', 'delete', 'sns-topic', 'private-topic', '--yes', '--token', ROOT);
+    expect([await site.problems(ANN), await site.problems(ROOT)]).toEqual([
+      [],
+      ['not-as-declared private-topic'],
+    ]);
+  });
+});
