@@ -27,6 +27,7 @@ import { PUSH_LIMITS } from './push/limits.ts';
 import { Supervisor } from '../kit/delivery/supervisor.ts';
 import { pushRunAsUser } from './push/push-owner.ts';
 import { callRules } from '../../transport/outgoing/call-rules.ts';
+import type { SchemaServices } from './schemas/revisions.ts';
 
 /** Wires schemas, push delivery and message transforms into the connector. */
 export class Features {
@@ -67,9 +68,13 @@ export class Features {
     return schemaSteps({ ...services, schemas: this.#schemas });
   }
 
+  withSchemas(services: GcpServices): SchemaServices {
+    return { ...services, schemas: this.#schemas };
+  }
+
   /** google.pubsub.v1.SchemaService. */
   schemaHandlers(services: GcpServices): ServiceHandlers {
-    return unaryHandlers({ ...services, schemas: this.#schemas }, 'schema', SCHEMA_OPERATIONS);
+    return unaryHandlers(this.withSchemas(services), 'schema', SCHEMA_OPERATIONS);
   }
 
   /** polymq.pubsub.v1.MessageTransformService. */

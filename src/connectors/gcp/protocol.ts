@@ -61,6 +61,8 @@ import { ACTIVITY_KIND } from './registry/records.ts';
 import { refusingUndecodable } from './requests/undecodable.ts';
 import { checkRestPublishStrictly } from './strict/request-rules.ts';
 import { checkProjectStrictly } from './strict/resource-rules.ts';
+import type { DeclaredResources } from '../kit/declared/declared-kinds.ts';
+import { declaredResources } from './declared/declared-kinds.ts';
 
 export function loadProtocol(
   config: GcpConfig,
@@ -258,6 +260,12 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
       ...this.#features.schemaSteps(this.#services),
       ...resourceSteps(await this.loadResources(), declarationsOf(this.#services.config)),
     ];
+  }
+
+  async declared(): Promise<DeclaredResources> {
+    return declaredResources(await this.loadResources(), (client) =>
+      this.#features.withSchemas(this.#servicesOf(client)),
+    );
   }
 
   async lead(): Promise<void> {

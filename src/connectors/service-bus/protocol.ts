@@ -26,6 +26,7 @@ import { viewOf } from './tracing/view.ts';
 import { PromisedSequences } from './transactions/promised-sequences.ts';
 import { resourceSteps } from '../kit/resources/declarations.ts';
 import { FAULT_ERRORS } from './errors.ts';
+import { declaredResources } from './resources/declared-kinds.ts';
 
 export async function loadProtocol(config: ServiceBusConfig): Promise<HostedProtocol<SharedWithHttp>> {
   return {
@@ -76,6 +77,7 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
     },
     loadResources: async () => resources,
     declarations: () => resourceSteps(resources, declarationsOf(config)),
+    declared: () => declaredResources(resources, context, entities),
     restore: async () => forwarding.start(),
     takePublishCounts: () => sendCounts.take(),
     shared,

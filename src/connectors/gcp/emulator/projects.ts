@@ -1,4 +1,4 @@
-import type { Declaration } from '../../kit/resources/declarations.ts';
+import type { Declaration } from '../../kit/declared/declared-kinds.ts';
 
 /** What comes between a topic and each of its subscriptions. A colon inside a push endpoint is followed by `//` or a port. */
 const SEPARATOR = /[;>]|:(?!\/\/|\d)/;
@@ -15,7 +15,8 @@ export function projectDeclarations(text: string): readonly Declaration[] {
     place: `PUBSUB_PROJECT variable or connectors.pubSub.projects (project ${project}, ${collection} '${id}')`,
     kind: `pubsub-${collection}`,
     definition: { name: `projects/${project}/${collection}s/${id}`, ...fields },
-    onlyIfMissing: true,
+    // A topic has no settings in this notation, so another file may give it some.
+    isImplied: collection === 'topic',
   });
   return topics
     .filter((part) => part !== '')

@@ -4,7 +4,11 @@ import { projectDeclarations } from '../emulator/projects.ts';
 const FULL_NAME = /^projects\/([^/]+)\/[^/]+\/(.*)$/;
 
 /** Whether the configuration gives one name to topics, or to subscriptions, of two projects. They can then not share a namespace. */
-export function declaresNameTwice({ topics, subscriptions, projects }: GcpConfig): boolean {
+export function declaresNameTwice({
+  topics,
+  subscriptions,
+  projects,
+}: Pick<GcpConfig, 'topics' | 'subscriptions' | 'projects'>): boolean {
   const declared = [
     ...topics.map((definition) => ({ kind: 'pubsub-topic', definition })),
     ...subscriptions.map((definition) => ({ kind: 'pubsub-subscription', definition })),

@@ -40,7 +40,8 @@ export async function deleteLogIfAbandoned({ catalog }: Services, topicId: strin
   }
 }
 
-function isAbandoned(broker: Broker, channel: ChannelName): boolean {
+/** Whether a topic's log has no use once the topic is gone. */
+export function isAbandoned(broker: Broker, channel: ChannelName): boolean {
   const stats = broker.logStats(channel);
   if (stats?.channel !== channel) return false;
   // A log without a topic's retention was created through another protocol.

@@ -36,7 +36,11 @@ const KEY_NAME = /^[\w.-]{1,256}$/;
 /** The .NET SDK cannot read an entity that has any other key. */
 const KEY = /^[a-z\d+/]{43}[a-z\d+/=]$/i;
 
-const FIXED_SETTINGS = ['requiresSession', 'requiresDuplicateDetection', 'enablePartitioning'] as const;
+export const FIXED_SETTINGS = [
+  'requiresSession',
+  'requiresDuplicateDetection',
+  'enablePartitioning',
+] as const;
 
 export function checkPath(kind: EntityKind, path: string): void {
   const shown = path.slice(0, 300);

@@ -117,7 +117,7 @@ function* entitiesFrom(
   }
 }
 
-function forwardingLinks(registry: RegistryView, path: string): readonly ResourceLink[] {
+export function forwardingLinks(registry: RegistryView, path: string): readonly ResourceLink[] {
   if (path === '') return [];
   return [
     {

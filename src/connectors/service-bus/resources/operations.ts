@@ -5,7 +5,6 @@ import { declarationsIn, type Declaration } from '../../kit/resources/declaratio
 import {
   withOperations,
   type ConnectorResources,
-  type Definition,
   type ResourceOperations,
 } from '../../kit/resources/resources.ts';
 import type { ServiceBusConfig } from '../config.ts';
@@ -16,8 +15,7 @@ import {
   topicDefinition,
   type RuleDefinition,
 } from '../entities/definitions.ts';
-import type { EntityChanges } from '../entities/entities.ts';
-import { DEFAULT_SETTINGS, subscriptionPath, type EntityKind } from '../entities/entity.ts';
+import { subscriptionPath, type EntityKind } from '../entities/entity.ts';
 import { ServiceBusError } from '../errors.ts';
 import type { Router } from '../publishing/router.ts';
 import type { Rule } from '../rules/rule.ts';
@@ -29,26 +27,11 @@ import { ruleOf } from './rule-definitions.ts';
 import { portableWriter, readPortable } from './portable.ts';
 import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
 import type { RouteEndpoint } from '../../kit/resources/route-endpoints.ts';
-
-interface EntityDefinition extends Definition {
-  readonly name: string;
-  readonly topic?: string;
-  readonly rules?: readonly RuleDefinition[] | undefined;
-}
-
-function pathOf({ topic, name }: EntityDefinition): string {
-  return topic === undefined ? name : subscriptionPath(topic, name);
-}
+import { changesOf, pathOf, type EntityDefinition } from './entity-definitions.ts';
 
 /** The resources with the operations that change them. */
 export function runningResources(context: ServerContext, shared: Shared, router: Router): ConnectorResources {
   const { entities } = shared;
-  const changesOf = (definition: EntityDefinition): EntityChanges => ({
-    settings: Object.fromEntries(
-      Object.entries(definition).filter(([name, value]) => name in DEFAULT_SETTINGS && value !== undefined),
-    ),
-    rules: definition.rules?.map((rule) => ruleOf(rule, context.clock.now())),
-  });
   const operationsOf = (
     kind: EntityKind,
     schema: v.GenericSchema<unknown, EntityDefinition>,
@@ -56,8 +39,9 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     schema,
     idOf: (definition) => pathOf(definition).toLowerCase(),
     create: ({ client }, definition) =>
-      entities.create(client, kind, pathOf(definition), changesOf(definition)),
-    update: ({ client }, id, definition) => entities.update(client, id, () => changesOf(definition)),
+      entities.create(client, kind, pathOf(definition), changesOf(definition, context.clock.now())),
+    update: ({ client }, id, definition) =>
+      entities.update(client, id, () => changesOf(definition, context.clock.now())),
     delete: ({ client }, { id }, ifEmpty = false) =>
       entities.delete(client, id, { ifEmpty }).catch((caught: unknown) => {
         const { kind: failure, message } = BrokerError.from(caught);

@@ -12,17 +12,19 @@ import {
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 import { keepLog } from '../log-retention.ts';
 
+export const MUTABLE_TOPIC_FIELDS: ReadonlySet<string> = new Set([
+  'labels',
+  'message_retention_duration',
+  'message_storage_policy',
+  'kms_key_name',
+  'schema_settings',
+  'ingestion_data_source_settings',
+  'message_transforms',
+]);
+
 const RULE = {
   request: 'UpdateTopicRequest',
-  mutable: new Set([
-    'labels',
-    'message_retention_duration',
-    'message_storage_policy',
-    'kms_key_name',
-    'schema_settings',
-    'ingestion_data_source_settings',
-    'message_transforms',
-  ]),
+  mutable: MUTABLE_TOPIC_FIELDS,
   essential: new Set(['schema_settings.schema']),
 };
 

@@ -22,11 +22,14 @@ export async function deleteSchema(services: SchemaServices, request: DeleteSche
   const { broker, schemas } = services;
   const { id } = parseSchemaName(services.catalog.projects, request.name);
   const info = schemas.require(id);
-  const topics = [...broker.registry.scanGroup(BY_SCHEMA, nameOfKey(id))]
-    .map(topicInfo)
-    .filter((topic) => services.catalog.projects.linkedKey(topic.id, schemaOf(topic), 'schemas') === id);
-  await broker.change([...removals(info), ...topics.map(withoutSchema)]);
+  await broker.change([...removals(info), ...topicsWithSchema(services, id).map(withoutSchema)]);
   return create(EmptySchema);
+}
+
+export function topicsWithSchema({ broker, catalog }: SchemaServices, id: string): readonly TopicInfo[] {
+  return [...broker.registry.scanGroup(BY_SCHEMA, nameOfKey(id))]
+    .map(topicInfo)
+    .filter((topic) => catalog.projects.linkedKey(topic.id, schemaOf(topic), 'schemas') === id);
 }
 
 function removals({ id, version, revisions }: SchemaInfo): readonly Change[] {

@@ -11,23 +11,25 @@ import {
 import { storeSubscription } from '../subscription-changes.ts';
 import { withTopicRetention } from '../subscription-view.ts';
 
+export const MUTABLE_SUBSCRIPTION_FIELDS: ReadonlySet<string> = new Set([
+  'push_config',
+  'bigquery_config',
+  'cloud_storage_config',
+  'bigtable_config',
+  'ack_deadline_seconds',
+  'retain_acked_messages',
+  'message_retention_duration',
+  'labels',
+  'expiration_policy',
+  'dead_letter_policy',
+  'retry_policy',
+  'enable_exactly_once_delivery',
+  'message_transforms',
+]);
+
 const RULE = {
   request: 'UpdateSubscriptionRequest',
-  mutable: new Set([
-    'push_config',
-    'bigquery_config',
-    'cloud_storage_config',
-    'bigtable_config',
-    'ack_deadline_seconds',
-    'retain_acked_messages',
-    'message_retention_duration',
-    'labels',
-    'expiration_policy',
-    'dead_letter_policy',
-    'retry_policy',
-    'enable_exactly_once_delivery',
-    'message_transforms',
-  ]),
+  mutable: MUTABLE_SUBSCRIPTION_FIELDS,
   essential: new Set([
     'dead_letter_policy.dead_letter_topic',
     ...EXPORTS.map(({ field, target }) => `${field}.${target}`),
