@@ -188,8 +188,10 @@ export class PublishLedger {
     const isClear =
       this.#groups.length === 0 &&
       Math.max(this.#lastRefused, this.#retries.suspectsBefore) <= publishesBefore;
-    if (isClear && removal === 'ack') this.#retries.onAcknowledged();
-    return isClear;
+    if (!isClear) return false;
+    this.#retries.evidence.onRemoval(this.count);
+    if (removal === 'ack') this.#retries.onAcknowledged();
+    return true;
   }
 
   /**
@@ -200,11 +202,16 @@ export class PublishLedger {
   checkRemoval(removal: Removal, publishesBefore: number, decide: (mustKeep: boolean) => void): void {
     const known = removal === 'ack' ? this.#lastRefused : this.#lastUnanswered;
     const publishesBeforeAck = this.count;
+    const isFirst = this.#retries.evidence.onRemoval(publishesBeforeAck);
     const check = (lastRefused: number, lastRetried: number): void => {
       if (Math.max(known, lastRefused) > publishesBefore) decide(true);
-      else if (removal === 'reject') decide(lastRetried > publishesBefore);
+      else if (removal === 'reject')
+        decide(
+          lastRetried > publishesBefore ||
+            this.#retries.isInDoubt({ publishesBefore, publishesBeforeAck, isFirst }),
+        );
       else if (this.#retries.suspectsBefore > publishesBefore)
-        this.#retries.check({ publishesBefore, publishesBeforeAck, decide });
+        this.#retries.check({ publishesBefore, publishesBeforeAck, isFirst, decide });
       else {
         this.#retries.onAcknowledged();
         decide(false);
@@ -240,7 +247,7 @@ export class PublishLedger {
       isRetryable &&
       refusal.isAnswered &&
       publish.isIdentified &&
-      this.#retries.onRefused(number, () => publish.content())
+      this.#retries.onRefused(number, this.count, () => publish.content())
     ) {
       if (group.waiters.length > 0) group.lastRetried = Math.max(group.lastRetried, number);
       this.#close(group, 0);

@@ -43,15 +43,53 @@ it('removes the messages of a relay that repeats each refused copy until it is s
   expect(fates).toEqual({ a: 'removed', b: 'removed' });
 });
 
-it("lets an acknowledgement wait for the retry of another message's copy", async () => {
+it("lets an acknowledgement wait for the retry of another message's copy, if the client has shown that it retries", async () => {
+  const { fates, publish, ack } = relayWith('a', 'b', 'c');
+  publish('a', 'refused');
+  await nextTurn();
+  publish('a', 'stored');
+  await ack('a');
+  publish('b', 'stored');
+  publish('c', 'refused');
+  await ack('b');
+  expect(fates).toEqual({ a: 'removed' });
+  publish('c', 'stored');
+  await ack('c');
+  expect(fates).toEqual({ a: 'removed', b: 'removed', c: 'removed' });
+});
+
+it("keeps a message whose refused copy equals a later message's, although it has another copy", async () => {
   const { fates, publish, ack } = relayWith('a', 'b');
   publish('a', 'stored');
-  publish('b', 'refused');
+  publish('same', 'refused');
   await ack('a');
-  expect(fates).toEqual({});
   publish('b', 'stored');
+  publish('same', 'stored');
   await ack('b');
-  expect(fates).toEqual({ a: 'removed', b: 'removed' });
+  expect(fates).toEqual({ a: 'kept', b: 'removed' });
+});
+
+it('does not take the equal copies that a client sends together for retries', async () => {
+  const { fates, publish, ack } = relayWith('a', 'b');
+  for (const [name, outcome] of [
+    ['a', 'refused'],
+    ['b', 'stored'],
+  ] as const) {
+    publish('same', outcome);
+    publish('same', outcome);
+    await ack(name);
+  }
+  expect(fates).toEqual({ a: 'kept', b: 'removed' });
+});
+
+it('keeps a rejected message whose copy may have stood in for that of an acknowledged one', async () => {
+  const { ledger, held, fates, publish, ack } = relayWith('a', 'b');
+  publish('same', 'refused');
+  publish('same', 'stored');
+  await ack('a');
+  held.delete('b');
+  ledger.checkRemoval('reject', 0, (mustKeep) => (fates.b = mustKeep ? 'kept' : 'removed'));
+  expect(fates).toEqual({ a: 'removed', b: 'kept' });
 });
 
 it('keeps the messages of a relay that goes on without its refused copy', async () => {
@@ -65,14 +103,15 @@ it('keeps the messages of a relay that goes on without its refused copy', async 
 });
 
 it('keeps one of two messages with equal copies, of which only the second was stored', async () => {
-  const { ledger, held, fates, publish, ack } = relayWith('a', 'other');
+  const { clock, ledger, held, fates, publish, ack } = relayWith('a', 'other');
   publish('same', 'refused');
   await ack('a');
   held.set('b', ledger.count);
   publish('same', 'stored');
   await nextTurn();
   await ack('b');
-  expect(fates).toEqual({ a: 'removed', b: 'kept' });
+  clock.advance(RETRY_LIMITS.waitMs);
+  expect(fates).toEqual({ a: 'kept', b: 'removed' });
 });
 
 it('keeps all that are acknowledged together if a copy is missing, however much the client has published before', async () => {

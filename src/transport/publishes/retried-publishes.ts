@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { realTime, type Timer } from '../../base/clock.ts';
 import type { DeliverySources } from './delivery-sources.ts';
+import { RetryEvidence } from './retry-evidence.ts';
 
 export const RETRY_LIMITS = {
   /** Acknowledgements wait for a retry until no publish has been refused for this long. */
@@ -12,16 +13,29 @@ export const RETRY_LIMITS = {
 /** A publish's destination, properties and body. */
 export type PublishContent = readonly (Uint8Array | string)[];
 
-/** The numbers of the first and the last refused attempt of one publish. */
+/** The refused attempts of one publish. */
 interface Attempts {
+  /** The numbers of the first and the last. */
   readonly first: number;
   last: number;
+  /** The number of publishes that had arrived at the last refusal. None of them is its retry. */
+  beforeAnswer: number;
+  /** The turn of the event loop in which that was. */
+  turn: number;
+  /** How many have followed each other in different turns, without a removal in between. */
+  inRow: number;
 }
 
-export interface WaitingAck {
-  /** The number of publishes before its message's delivery, and before the acknowledgement itself. */
+/** An acknowledgement or a rejection. */
+export interface RemovalPlace {
+  /** The number of publishes before its message's delivery, and before the removal itself. */
   readonly publishesBefore: number;
   readonly publishesBeforeAck: number;
+  /** No other removal has come since the client's last publish. */
+  readonly isFirst: boolean;
+}
+
+export interface WaitingAck extends RemovalPlace {
   readonly decide: (mustKeep: boolean) => void;
 }
 
@@ -29,8 +43,8 @@ export interface WaitingAck {
  * Lets the acknowledgements of a relay count that sends a refused copy again until it is stored (ADR-0100). An acknowledgement waits until
  * every refused publish that may be its copy has been stored. It keeps its message if the client settles all possible originals without that.
  *
- * Two originals may have equal copies, so that the second looks like a retry of the first. Each acknowledgement therefore also needs an
- * accepted publish of its own.
+ * Two originals may have equal copies, so that the second looks like a retry of the first. `isInDoubt` keeps one of the two, whose redelivery
+ * brings the missing copy. Each acknowledgement also needs an accepted publish of its own.
  */
 export class RetriedPublishes {
   /** An acknowledgement of a message that was delivered before the publish with this number must go through `check`. */
@@ -39,6 +53,12 @@ export class RetriedPublishes {
   #unmatched = 0;
   /** The number of the last refused publish that the client has not repeated. */
   #lastGivenUp = 0;
+  /** The number of the last stored publish that has counted as a retry. */
+  #lastRetry = 0;
+  readonly evidence = new RetryEvidence();
+  /** Advances after each turn of the event loop that has had a refusal. */
+  #turn = 0;
+  #isTurnOpen = false;
   readonly #sources: DeliverySources;
   /** By the hash of their content. */
   readonly #refused = new Map<string, Attempts>();
@@ -54,8 +74,12 @@ export class RetriedPublishes {
     return this.#refused.size > 0;
   }
 
-  /** Returns false if no retry is awaited, because the client holds no message of which the publish may be a copy, or too many are. */
-  onRefused(number: number, content: () => PublishContent): boolean {
+  /**
+   * `publishes` is the number of publishes so far. Returns false if no retry is awaited, because the client holds no message of which the
+   * publish may be a copy, or too many are.
+   */
+  onRefused(number: number, publishes: number, content: () => PublishContent): boolean {
+    if (this.evidence.onPublish(number)) this.#decideSoon();
     if (!this.awaitsRetry) {
       const oldest = this.#sources.oldest();
       if (oldest >= number) return false;
@@ -64,10 +88,16 @@ export class RetriedPublishes {
     }
     const key = hashOf(content());
     const attempts = this.#refused.get(key);
-    if (attempts !== undefined) attempts.last = Math.max(attempts.last, number);
-    else if (this.#refused.size < RETRY_LIMITS.publishesMax)
-      this.#refused.set(key, { first: number, last: number });
-    else return false;
+    if (attempts !== undefined) {
+      this.#countAttempt(attempts, number);
+      attempts.last = Math.max(attempts.last, number);
+      attempts.beforeAnswer = publishes;
+      attempts.turn = this.#turn;
+    } else if (this.#refused.size < RETRY_LIMITS.publishesMax) {
+      const turn = this.#turn;
+      this.#refused.set(key, { first: number, last: number, beforeAnswer: publishes, turn, inRow: 1 });
+    } else return false;
+    this.#endTurnSoon();
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#restartTimer();
     return true;
@@ -76,12 +106,26 @@ export class RetriedPublishes {
   /** `content` is needed only while a retry is awaited. */
   onAccepted(number: number, content: PublishContent | undefined): void {
     this.#unmatched++;
+    if (this.evidence.onPublish(number)) this.#decideSoon();
     if (content === undefined) return;
     const key = hashOf(content);
-    if (number < (this.#refused.get(key)?.last ?? Infinity)) return;
+    const attempts = this.#refused.get(key);
+    if (attempts === undefined || number <= attempts.beforeAnswer) return;
+    this.#countAttempt(attempts, number);
     this.#refused.delete(key);
+    this.#lastRetry = Math.max(this.#lastRetry, number);
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#decideSoon();
+  }
+
+  /**
+   * Whether what has counted as a retry may have been another message's copy, so that this message must be kept. Until the client has shown
+   * that it retries, only the first removal behind the retry takes effect. A message that was settled before the retry did not wait for it,
+   * and one that is settled after the first may be the retry's true original.
+   */
+  isInDoubt({ publishesBefore, publishesBeforeAck, isFirst }: RemovalPlace): boolean {
+    if (this.evidence.isProven || publishesBefore >= this.#lastRetry) return false;
+    return !isFirst || publishesBeforeAck < this.#lastRetry;
   }
 
   /** For an acknowledgement that takes effect without `check`. */
@@ -97,10 +141,25 @@ export class RetriedPublishes {
 
   /** Decides all waiting acknowledgements now. Those that still wait for a retry keep their messages. */
   endWaits(): void {
+    this.#decide();
     this.#timer?.cancel();
     this.#timer = undefined;
-    this.#decide();
     for (const { decide } of this.#waiting.splice(0)) decide(true);
+  }
+
+  /** A publish that was read together with a refused one is no reaction to the refusal. */
+  #countAttempt(attempts: Attempts, number: number): void {
+    const isReaction = number > attempts.beforeAnswer && attempts.turn !== this.#turn;
+    attempts.inRow = isReaction ? this.evidence.countAttempt(attempts.last, attempts.inRow) : 1;
+  }
+
+  #endTurnSoon(): void {
+    if (this.#isTurnOpen) return;
+    this.#isTurnOpen = true;
+    setImmediate(() => {
+      this.#isTurnOpen = false;
+      this.#turn++;
+    });
   }
 
   #restartTimer(): void {
@@ -124,11 +183,12 @@ export class RetriedPublishes {
   }
 
   #decide(): void {
-    const oldest = this.awaitsRetry ? this.#sources.oldest() : Infinity;
+    const oldest = this.awaitsRetry || this.#waiting.length > 0 ? this.#sources.oldest() : Infinity;
     for (const [key, { last }] of this.#refused) {
       if (oldest < last) continue;
       this.#refused.delete(key);
       this.#lastGivenUp = Math.max(this.#lastGivenUp, last);
+      this.evidence.isProven = false;
     }
     const refused = [...this.#refused.values()];
     const {
@@ -139,14 +199,20 @@ export class RetriedPublishes {
       if (ack.publishesBefore < this.#lastGivenUp) return 'kept';
       const mayBeCopy = ({ first, last }: Attempts): boolean =>
         last > ack.publishesBefore && first <= ack.publishesBeforeAck;
-      return refused.some(mayBeCopy) ? 'waiting' : 'ready';
+      // While the client holds messages, it may yet show that it retries.
+      const awaitsEvidence = oldest < this.#lastRetry && this.isInDoubt(ack);
+      return awaitsEvidence || refused.some(mayBeCopy) ? 'waiting' : 'ready';
     });
     this.#waiting = waiting;
     const lacksCopies = ready.length > this.#unmatched;
-    if (!lacksCopies) this.#unmatched -= ready.length;
     for (const { decide } of kept) decide(true);
-    for (const { decide } of ready) decide(lacksCopies);
-    if (this.awaitsRetry) return;
+    for (const ack of ready) {
+      const mustKeep = lacksCopies || this.isInDoubt(ack);
+      if (!mustKeep) this.#unmatched--;
+      ack.decide(mustKeep);
+    }
+    if (this.#waiting.length > 0 && this.#timer === undefined) this.#restartTimer();
+    if (this.awaitsRetry || this.#waiting.length > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
   }

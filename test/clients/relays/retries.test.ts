@@ -22,7 +22,7 @@ const server = useServer({
 });
 
 const CASES = RELAYS.filter(({ getsAnswers }) => getsAnswers).flatMap((relay) =>
-  ['one at a time', 'all at once'].map((pace) => ({ relay, name: relay.name, pace })),
+  ['one at a time', 'without a pause', 'all at once'].map((pace) => ({ relay, name: relay.name, pace })),
 );
 
 it.each(CASES)('$name forwards its messages $pace through a storage quota', async (given) => {
@@ -56,12 +56,18 @@ it.each(CASES)('$name forwards its messages $pace through a storage quota', asyn
     client.publishAndWait!(Buffer.from(ORIGINALS[i]!.padEnd(QUOTA_BYTES)));
   expect(await send(0)).toBe(true);
   if (pace === 'all at once') expect(await Promise.all([send(1), send(2)])).toEqual([false, false]);
-  acks[0]!();
+  // Without a pause, an AMQP 1.0 library sends the next copy ahead of the acknowledgement. Only a second attempt then shows that it retries.
+  async function ack(i: number): Promise<void> {
+    acks[i]!();
+    if (pace === 'one at a time') await nextTurn();
+  }
+  await ack(0);
   for (const i of [1, 2]) {
     expect(await send(i)).toBe(false);
+    if (pace === 'without a pause') expect(await send(i)).toBe(false);
     await takeCopies();
     while (!(await send(i))) await nextTurn();
-    acks[i]!();
+    await ack(i);
   }
   const from = relay.isMqtt ? sessionChannel(source) : channelName(`amqp.default.${source}`);
   await expect

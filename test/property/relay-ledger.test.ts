@@ -1,0 +1,142 @@
+/* Generated relays meet a storage quota that comes and goes. Their messages have several copies, which other messages have too. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import * as fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { ManualClock } from '../../src/base/clock.ts';
+import { PublishLedger, type Removal } from '../../src/transport/publishes/publish-ledger.ts';
+import { assertParameters, RUNS } from './core/budget.ts';
+
+const CONTENTS = ['x', 'y', 'z'];
+
+const plans = fc.record({
+  messages: fc.array(
+    fc.record({
+      /** `own` stands for a copy that no other message has. */
+      copies: fc.shuffledSubarray([...CONTENTS, 'own'], { minLength: 1 }),
+      removal: fc.constantFrom<Removal[]>('ack', 'ack', 'ack', 'reject'),
+    }),
+    { minLength: 2, maxLength: 8 },
+  ),
+  prefetch: fc.integer({ min: 1, max: 8 }),
+  /** The next lists are read in a circle, one value for each step. */
+  refusals: fc.array(fc.boolean(), { maxLength: 12 }).map((list) => [...list, false]),
+  pauses: fc.array(fc.boolean(), { minLength: 1, maxLength: 7 }),
+  lateOutcomes: fc.array(fc.boolean(), { minLength: 1, maxLength: 5 }),
+  batches: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 3 }),
+  mixesCopies: fc.boolean(),
+});
+type Plan = typeof plans extends fc.Arbitrary<infer T> ? T : never;
+
+interface Message {
+  readonly copies: readonly string[];
+  readonly removal: Removal;
+  publishesBefore: number;
+  fate?: 'kept' | 'removed';
+}
+
+function inCircle<T>(values: readonly T[]): () => T {
+  let at = 0;
+  return () => values[at++ % values.length]!;
+}
+
+function connect(plan: Plan) {
+  const ledger = new PublishLedger(() => false);
+  const messages: Message[] = plan.messages.map(({ copies, removal }, i) => ({
+    copies: copies.map((copy) => (copy === 'own' ? `own ${i}` : copy)),
+    removal,
+    publishesBefore: 0,
+  }));
+  const ready = [...messages];
+  const held = new Set<Message>();
+  const stored: string[] = [];
+  const isRefused = inCircle(plan.refusals);
+  const isLate = inCircle(plan.lateOutcomes);
+  const pauses = inCircle(plan.pauses);
+  ledger.watch({ clock: new ManualClock(), unsettled: () => [...held].map((one) => one.publishesBefore) });
+  return {
+    messages,
+    stored,
+    pause: () => (pauses() ? nextTurn() : undefined),
+    /** Delivers as many messages as the prefetch allows, and returns the first `count` that the client holds. */
+    take(count: number): Message[] {
+      for (const message of ready.splice(0, plan.prefetch - held.size)) {
+        message.publishesBefore = ledger.count;
+        held.add(message);
+      }
+      return [...held].slice(0, count);
+    },
+    async publish(content: string): Promise<boolean> {
+      const copy = ledger.record(true);
+      const isStored = !isRefused();
+      copy.identify(content, (text) => [text]);
+      if (isLate()) await nextTurn();
+      if (isStored) stored.push(content);
+      if (isStored) copy.accept('stored');
+      else copy.refuse({ cause: 'storage-quota', isAnswered: true });
+      return isStored;
+    },
+    remove(message: Message, removal: Removal): void {
+      const { publishesBefore } = message;
+      held.delete(message);
+      if (ledger.tryRemoval(removal, publishesBefore)) message.fate = 'removed';
+      else
+        ledger.checkRemoval(removal, publishesBefore, (keep) => (message.fate = keep ? 'kept' : 'removed'));
+    },
+    async close(): Promise<void> {
+      await nextTurn();
+      await nextTurn();
+      ledger.endWaits();
+    },
+  };
+}
+
+const parameters = { ...assertParameters, numRuns: 20 * RUNS };
+
+it('loses no copy of a relay that does not wait for answers, and settles each message or batch behind its copies', () =>
+  fc.assert(
+    fc.asyncProperty(plans, async (plan) => {
+      const client = connect(plan);
+      const batchSize = inCircle(plan.batches);
+      for (let batch = client.take(batchSize()); batch.length > 0; batch = client.take(batchSize())) {
+        const copies = batch.flatMap((message) => message.copies);
+        for (const copy of plan.mixesCopies ? copies.sort() : copies) {
+          void client.publish(copy);
+          await client.pause();
+        }
+        for (const message of batch) {
+          client.remove(message, 'ack');
+          await client.pause();
+        }
+      }
+      await client.close();
+      const { messages, stored } = client;
+      expect(messages.filter(({ fate }) => fate === undefined)).toEqual([]);
+      // A message that is kept comes again, and so do its copies.
+      const owed = messages.filter(({ fate }) => fate === 'removed').flatMap(({ copies }) => copies);
+      for (const content of new Set(owed)) {
+        const countIn = (list: readonly string[]): number => list.filter((one) => one === content).length;
+        expect(countIn(stored), content).toBeGreaterThanOrEqual(countIn(owed));
+      }
+    }),
+    parameters,
+  ));
+
+it('removes every message of a relay that repeats the copies of one message at a time until they are stored', () =>
+  fc.assert(
+    fc.asyncProperty(plans, async (plan) => {
+      const client = connect(plan);
+      const forward = async (copy: string): Promise<void> => {
+        while (!(await client.publish(copy))) await nextTurn();
+        await nextTurn();
+      };
+      for (let [message] = client.take(1); message !== undefined; [message] = client.take(1)) {
+        if (plan.mixesCopies) await Promise.all(message.copies.map(forward));
+        else for (const copy of message.copies) await forward(copy);
+        client.remove(message, message.removal);
+        await client.pause();
+      }
+      await client.close();
+      expect(client.messages.filter(({ fate }) => fate !== 'removed')).toEqual([]);
+    }),
+    parameters,
+  ));
