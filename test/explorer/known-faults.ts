@@ -11,16 +11,7 @@ export interface KnownFault {
   excuses?(copy: Copy): Partial<Expected> | false;
 }
 
-export const KNOWN_FAULTS: readonly KnownFault[] = [
-  // A shovel publishes without waiting, so a later message can find room before it learns that an earlier one was refused.
-  {
-    name: 'shovel-reorders-at-limit',
-    avoids: (_model, step) =>
-      step.do === 'flow' &&
-      ((step.is === 'squeeze' && step.way === 'shovel') ||
-        (step.is === 'change' && step.setting === 'amqp-shovel value.src-prefetch-count')),
-  },
-];
+export const KNOWN_FAULTS: readonly KnownFault[] = [];
 
 export function excuse(faults: readonly KnownFault[], copies: readonly Copy[]): Expected[] {
   return copies.map((copy) =>

@@ -25,6 +25,7 @@ import type { Vhost } from '../topology/vhost.ts';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 import { unansweredRefusalOf } from '../errors.ts';
 import { shovelIdentity } from './owner.ts';
+import { RoomGate } from './room-gate.ts';
 
 export interface LocalLogin {
   readonly vhost: string;
@@ -46,6 +47,7 @@ export class LocalSession implements ShovelSession {
   isBlocked = false;
   readonly #connection: TranslatedConnection;
   readonly #channel: TranslatedChannel;
+  readonly #gate: RoomGate;
   #end: (reason: string) => void = () => undefined;
   #subscription: Subscription | undefined;
   readonly #copier = new CacheCopier();
@@ -94,6 +96,7 @@ export class LocalSession implements ShovelSession {
       cancelled: () => this.#end('the broker cancelled the consumer'),
       closed: fail,
     });
+    this.#gate = new RoomGate(this.#connection.session, (message, done) => this.#publishNow(message, done));
   }
 
   async countReady(queue: string): Promise<number | undefined> {
@@ -165,7 +168,16 @@ export class LocalSession implements ShovelSession {
   }
 
   publish(message: ShovelMessage, done: (refusal: string | undefined) => void): void {
-    const { exchange, routingKey, properties, body } = withPlainValue(message);
+    const plain = withPlainValue(message);
+    try {
+      this.#gate.publish(plain, done);
+    } catch (caught) {
+      done(describeError(caught));
+    }
+  }
+
+  #publishNow(message: ShovelMessage, done: (refusal: string | undefined) => void): void {
+    const { exchange, routingKey, properties, body } = message;
     try {
       if (!this.#requireVhost()) return;
       if (!this.#hasRoom(message)) {

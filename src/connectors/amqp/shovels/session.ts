@@ -10,6 +10,11 @@ export interface ShovelMessage {
   readonly namesakeRoute?: Pick<ShovelMessage, 'exchange' | 'routingKey'> | undefined;
 }
 
+/** Names where a message is published, for the user and as a key. */
+export function routeOf({ exchange, routingKey }: ShovelMessage): string {
+  return exchange === '' ? `queue '${routingKey}'` : `exchange '${exchange}' with the key '${routingKey}'`;
+}
+
 export interface Subscription {
   readonly queue: string;
   readonly consumerTag: string;

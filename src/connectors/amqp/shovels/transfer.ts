@@ -3,7 +3,7 @@ import type { Clock, Timer } from '../../../base/clock.ts';
 import { CYCLE } from './cycles.ts';
 import { SHOVEL_LIMITS } from './limits.ts';
 import type { ShovelPlan } from './plan.ts';
-import { type ShovelSession, type ShovelMessage } from './session.ts';
+import { routeOf, type ShovelSession, type ShovelMessage } from './session.ts';
 
 export interface TransferOptions extends Pick<ShovelPlan, 'ackMode' | 'prefetch'> {
   readonly clock: Clock;
@@ -216,8 +216,4 @@ export class Transfer {
     });
     this.#retryMs = Math.min(this.#retryMs * 2, SHOVEL_LIMITS.retryMsMax);
   }
-}
-
-function routeOf({ exchange, routingKey }: ShovelMessage): string {
-  return exchange === '' ? `queue '${routingKey}'` : `exchange '${exchange}' with the key '${routingKey}'`;
 }
