@@ -76,10 +76,14 @@ export interface SharedBatch extends WithAcks {
   readonly mayDrop?: undefined;
 }
 
-/** Replaces deliveries by their copies. A queue at its length limit does what it does for a client. */
+/** Replaces deliveries by their copies. */
 export interface Move extends WithAcks {
-  /** `due`: confirmed messages that cannot wait for a storage quota. */
-  readonly form: 'move' | 'due';
+  /**
+   * - `move`: a queue at its length limit does what it does for a client.
+   * - `due`: the same, for confirmed messages that cannot wait for a storage quota.
+   * - `delay-ended`: like `due`, but a full queue takes a copy beyond its limit unless it can dead-letter it. Only for a worker.
+   */
+  readonly form: 'move' | 'due' | 'delay-ended';
   readonly allOrNothing: boolean;
   /** True for a worker. It must lead the source, where a target's refusal can still reach it. A client's move may come from any node. */
   readonly onlyAsLeader: boolean;

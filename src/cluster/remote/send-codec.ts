@@ -39,6 +39,7 @@ const FLAGS_OF_FORM = {
   shovel: PASSES_ALARM,
   move: ACKS,
   due: ACKS | PASSES_QUOTA,
+  'delay-ended': ACKS | PASSES_QUOTA,
   transaction: ACKS | PASSES_QUOTA,
   'queue-transfer': ACKS,
   'log-transfer': 0,

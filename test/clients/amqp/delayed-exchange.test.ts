@@ -122,7 +122,7 @@ describe('a delayed exchange', () => {
     await raw.exchange('later', TYPE, options);
     send('k', 'before any binding');
     send('k', 'another');
-    send('full', 'refused');
+    send('full', 'beyond the limit');
     send('other', 'for nobody');
     await raw.declare('late');
     await raw.declare('full', { arguments: table({ 'x-max-length': 1, 'x-overflow': 'reject-publish' }) });
@@ -135,7 +135,7 @@ describe('a delayed exchange', () => {
     };
     await expect.poll(() => held('exchanges:delays')).toBe(4);
     clock.advance(1_010);
-    await expect.poll(() => ['late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 1, 0]);
+    await expect.poll(() => ['late', 'full', 'exchanges:delays'].map(held)).toEqual([2, 3, 0]);
     await expect.poll(() => server.broker.logStats(channelName('amqp.default.stream'))?.events).toBe(2);
     expect(await raw.get('late')).toContain('later/k +1 "before any binding"');
     send('other', 'outlives its exchange');
@@ -147,6 +147,38 @@ describe('a delayed exchange', () => {
     await raw.close();
     await server.stop();
   });
+
+  it.each([
+    { overflow: 'reject-publish', exchange: 'amq.fanout', kept: 'abcd', dead: '' },
+    { overflow: 'reject-publish-dlx', exchange: 'amq.fanout', kept: 'ab', dead: 'cd' },
+    { overflow: 'reject-publish-dlx', exchange: 'missing', kept: 'abcd', dead: '' },
+  ])(
+    'loses no due message at a full queue with $overflow and the dead-letter exchange $exchange',
+    async ({ overflow, exchange, kept, dead }) => {
+      const clock = new ManualClock();
+      const server = await startAmqpServer({ clock });
+      const raw = await RawAmqp.open(server.port);
+      const statsOf = (name: string) => server.broker.queueStats(channelName(`amqp.default.${name}`));
+      await raw.exchange('later', TYPE, options);
+      for (const body of 'abcd')
+        raw.publish('k', body, { exchange: 'later', properties: delayed({ tag: 'I', value: 1_000 }) });
+      const limits = { 'x-max-length': 2, 'x-overflow': overflow, 'x-dead-letter-exchange': exchange };
+      await raw.declare('full', { durable: true, arguments: table(limits) });
+      for (const queue of ['other', 'dead']) await raw.declare(queue, { durable: true });
+      for (const queue of ['full', 'other']) await raw.bind(queue, 'later', 'k');
+      await raw.bind('dead', 'amq.fanout', '');
+      await expect.poll(() => statsOf('exchanges:delays')?.delayed).toBe(4);
+      clock.advance(1_010);
+      const expected = { full: kept, other: 'abcd', dead };
+      await expect
+        .poll(() => Object.keys(expected).map((name) => statsOf(name)?.ready))
+        .toEqual(Object.values(expected).map(({ length }) => length));
+      for (const [queue, bodies] of Object.entries(expected))
+        for (const body of bodies) expect(await raw.get(queue)).toContain(`"${body}"`);
+      await raw.close();
+      await server.stop();
+    },
+  );
 
   it('routes a message once if its lease ends before its copies are stored', ONE_NODE, async () => {
     const clock = new ManualClock();

@@ -16,8 +16,8 @@ import type { Vhost } from '../topology/vhost.ts';
 import { decodeProperties } from '../wire/properties.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 
-/** A full queue does what it does for a client's publish. Waiting would hold up the other exchanges of the virtual host. */
-const NO_WAITING = { form: 'due', allOrNothing: false, onlyAsLeader: true } as const;
+/** A full queue takes its copy beyond its limit, as it does a delayed message that has waited in the queue itself. */
+const DELAY_ENDED = { form: 'delay-ended', allOrNothing: false, onlyAsLeader: true } as const;
 
 export type DueContext = Pick<
   ConnectionContext,
@@ -195,7 +195,7 @@ async function send(
   }
   const append = withoutDeletedStreams(context, events);
   const outcomes: readonly SendOutcome[] = await sendInParts(context.fanOuts, broker, sends, {
-    ...NO_WAITING,
+    ...DELAY_ENDED,
     acks,
     append,
   });

@@ -319,10 +319,21 @@ export class DeadLetters {
       if (!isKept) countDrops(this.#core, queue, 'queue-full');
       return;
     }
+    this.#resendRefused(queue, message, isKept);
+  }
+
+  /** Like `refuse`, but drops nothing. Returns false if the message has no dead-letter target, and the caller must store it. */
+  divert(queue: Queue, message: OutgoingMessage): boolean {
+    return targetOfRefused(queue) !== undefined && this.#resendRefused(queue, message, true);
+  }
+
+  #resendRefused(queue: Queue, message: OutgoingMessage, isKept: boolean): boolean {
     const w = new ByteWriter(message.body.length + 256);
     encodeMessage(w, message, queue.groupedQueue.base.id, 0);
     const view = new MessageView(w.buffer.subarray(0, w.length), this.#core.translators);
-    this.#routes.resend(queue, view, this.copiesOfRefused(queue, view, message.provenance, isKept) ?? []);
+    const copies = this.copiesOfRefused(queue, view, message.provenance, isKept) ?? [];
+    this.#routes.resend(queue, view, copies);
+    return copies.length > 0;
   }
 }
 

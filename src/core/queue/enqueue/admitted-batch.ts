@@ -156,6 +156,7 @@ export class AdmittedBatch {
   checksRoomIn({ settings, base }: GroupedQueue): boolean {
     const { room } = this.form;
     if (room === 'skip' || !isLimited(settings)) return false;
+    if (room === 'dead-letter-only') return settings.overflow === 'reject-dead-letter';
     return room !== 'except-routes' || !isInternalSubscriptionName(base.name);
   }
 

@@ -241,8 +241,11 @@ export class Enqueuer {
         if (!last.groupedQueue.settings.durable && message.copyOf === undefined)
           keptBytes += message.body.length;
         if (!admitted.hasRoom(last, message, mayDrop)) {
-          this.#deadLetters.refuse(last, message);
-          throw queueIsFull(last.name);
+          if (form.room !== 'dead-letter-only') {
+            this.#deadLetters.refuse(last, message);
+            throw queueIsFull(last.name);
+          }
+          if (this.#deadLetters.divert(last, message)) throw queueIsFull(last.name);
         }
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) followsPending = true;

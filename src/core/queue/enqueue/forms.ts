@@ -31,9 +31,10 @@ interface Exceptions {
   /**
    * A queue at its length limit applies its overflow rule. A queue that drops its oldest messages does so after the arrival,
    * even with `skip`. `lossless`: the new message is refused instead of dropping any. `without-held`: the queue's own held
-   * dead letters do not count. `except-routes`: a route's backlog takes the message beyond its limit.
+   * dead letters do not count. `except-routes`: a route's backlog takes the message beyond its limit. `dead-letter-only`:
+   * so does every queue that cannot dead-letter it.
    */
-  readonly room: 'skip' | 'lossless' | 'without-held' | 'except-routes';
+  readonly room: 'skip' | 'lossless' | 'without-held' | 'except-routes' | 'dead-letter-only';
   /**
    * Like `room`, for a queue in another partition, which is asked only after the source has been removed. `on-arrival`:
    * nobody waits for its answer. A full queue then drops or passes on a dead letter. It dead-letters a confirmed send if it
@@ -99,6 +100,12 @@ const SEND_WITH_ACKS: Rules = {
   quota: instead('up-to-twice', FREES_SPACE),
   deletion: 'applies',
 };
+
+const DUE: Rules = {
+  ...SEND_WITH_ACKS,
+  quota: instead('skip', 'Its messages are confirmed, and cannot wait.'),
+};
+const SHARED_SOURCE = 'It is confirmed, and waiting would hold up the messages for other queues behind it.';
 
 const TRANSFER = { room: LOSSLESS, remoteRoom: BY_SENDER, deletion: 'applies', logRules: BY_SENDER } as const;
 const WHOLE = instead('on-arrival', 'A batch that was stored as a whole cannot be refused in part.');
@@ -167,7 +174,12 @@ export const FORM_RULES = {
     deletion: SEND.deletion,
   },
   move: SEND_WITH_ACKS,
-  due: { ...SEND_WITH_ACKS, quota: instead('skip', 'Its messages are confirmed, and cannot wait.') },
+  due: DUE,
+  'delay-ended': {
+    ...DUE,
+    room: instead('dead-letter-only', SHARED_SOURCE),
+    remoteRoom: instead('on-arrival', SHARED_SOURCE),
+  },
   transaction: { ...SEND_WITH_ACKS, quota: CHECKED },
   'queue-transfer': { ...SEND_WITH_ACKS, ...TRANSFER, largeHolder: MAY_WAIT },
   /** A transfer out of a log. It frees no space, because the log keeps its events. */
@@ -246,6 +258,8 @@ export const AMENDMENTS = {
   'with-acks': { deletion: 'applies' },
   /** See `AdmittedFanOut`. A full queue refuses its own copy, which does not refuse the fan-out. */
   part: { ...PART, room: instead('except-routes', AS_A_WHOLE) },
+  /** A part whose form lets no full queue drop a copy. */
+  'confirmed-part': PART,
   'part-with-room': { ...PART, room: instead('skip', AS_A_WHOLE), remoteRoom: instead('skip', AS_A_WHOLE) },
 } as const satisfies Record<string, Partial<Rules>>;
 
@@ -279,5 +293,7 @@ export function formOfSend(options: SendOptions): Form {
   if (options.createMissing === true) form = amended(form, 'create-missing');
   if (options.allOrNothing === true && !isTransfer(options)) form = amended(form, 'all-or-nothing');
   const { partOf } = options;
-  return partOf === undefined ? form : amended(form, partOf.hasRoom ? 'part-with-room' : 'part');
+  if (partOf === undefined) return form;
+  if (partOf.hasRoom) return amended(form, 'part-with-room');
+  return amended(form, form.room === 'dead-letter-only' ? 'confirmed-part' : 'part');
 }

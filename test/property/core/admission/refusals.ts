@@ -280,6 +280,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       expected: {
         applies: 'declined',
         'except-routes': 'declined',
+        'dead-letter-only': 'stored',
         skip: 'stored',
         lossless: 'refused',
         'without-held': 'declined',
@@ -292,6 +293,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       expected: {
         applies: 'passed on',
         'except-routes': 'passed on',
+        'dead-letter-only': 'diverted',
         skip: 'stored',
         lossless: 'refused',
         'without-held': (way) => (isDeadLetter(way) ? 'passed on' : 'refused'),
@@ -304,6 +306,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       expected: {
         applies: 'displaces',
         'except-routes': 'displaces',
+        'dead-letter-only': 'displaces',
         // The restored event is itself the oldest message.
         skip: ({ formName }) => (formName === 'seek' ? 'dropped' : 'displaces'),
         lossless: 'refused',
@@ -317,6 +320,7 @@ export const REFUSALS: { readonly [C in Check]: Record<string, Refusal<Form[C]>>
       expected: {
         applies: 'stored',
         'except-routes': 'stored',
+        'dead-letter-only': 'stored',
         skip: 'stored',
         lossless: 'refused',
         'without-held': 'stored',

@@ -98,6 +98,16 @@ function moved(form: object, amendments: readonly Amendment[], to = TARGET): Way
   return { ...fromQueue(), amendments, carries: ALL, begin, ...(to === TOPIC && AS_SUBSCRIBER) };
 }
 
+function delayEnded(options: object, amendments: readonly Amendment[]): Way {
+  const begin = leased(async ({ broker }, acks, content) => {
+    const form = { form: 'delay-ended', allOrNothing: false, onlyAsLeader: true, acks, ...options } as const;
+    const outcomes = await broker.send([{ ...content, channel: TARGET }], form);
+    // Only a queue that has dead-lettered its copy answers that it is full.
+    return checked(outcomes.filter((one) => one.ok || one.error.kind !== 'limit'));
+  });
+  return { ...fromQueue(), amendments, carries: ALL, begin };
+}
+
 function deadLetter(settings: DeadLetterSettings, carries: readonly Part[]): Way {
   const begin = leased(({ broker }, tokens) => broker.settle({ tokens, settlement: { kind: 'reject' } }));
   return { ...fromQueue(settings), isUnattended: true, carries, begin };
@@ -250,6 +260,10 @@ export const WAYS: Record<FormName, Record<string, Way>> = {
     'a fan-out with acks': moved(WORKER_MOVE, [WHOLE], TOPIC),
   },
   due: { 'a move that cannot wait': moved({ ...WORKER_MOVE, form: 'due' }, [WHOLE]) },
+  'delay-ended': {
+    'a move at the end of a delay': delayEnded({}, []),
+    'a part of such a move': delayEnded({ partOf: { hasRoom: false } }, ['confirmed-part']),
+  },
   transaction: { 'a transaction': moved({ form: 'transaction', allOrNothing: true }, [WHOLE]) },
   'queue-transfer': {
     'a transfer from a queue': moved(TRANSFER, []),
