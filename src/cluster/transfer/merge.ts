@@ -9,6 +9,7 @@ import {
   putEntry,
 } from '../../core/recovery/state-copy.ts';
 import { CONTROLLER } from '../../core/ports/peer-partitions.ts';
+import { applySettings } from '../../core/queue/state/settings-changes.ts';
 import { DEFAULT_QUEUE_SETTINGS } from '../../core/queue-types.ts';
 import type { RegistryView } from '../../core/registry/types.ts';
 import { wasInCatalog } from '../catalog/lineage.ts';
@@ -45,7 +46,7 @@ export function followCatalog(states: readonly PartitionState[]): void {
       const { name } = groupedQueue.base;
       const settings = recorded('queue', name);
       if (settings !== undefined)
-        state.core.queues.updateSettings(groupedQueue, { ...DEFAULT_QUEUE_SETTINGS, ...settings });
+        applySettings(state.core.queues, groupedQueue, { ...DEFAULT_QUEUE_SETTINGS, ...settings });
       else if (!isOnController('queue', name)) state.queues.drop(groupedQueue);
     }
     for (const log of [...state.logs.byId.values()]) {

@@ -2,7 +2,8 @@ import { LinkedMap } from '../../base/linked-map.ts';
 
 import type { Grant, GrantContent } from '../queue/fault-hooks.ts';
 import { placeOf } from '../queue/reports/reporting.ts';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { Delivery, LeaseToken, Settlement } from '../queue-types.ts';
 import type { MessageFaultParts } from './enqueue-faults.ts';
 import type { FaultSubject } from './fault-reports.ts';

@@ -1,7 +1,7 @@
 import type { CoreContext } from '../core-context.ts';
 import { placeOf } from '../queue/reports/reporting.ts';
 import type { Returns } from '../queue/settle/returns.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { State } from '../queue/state/message-table.ts';
 import type { FaultReports } from './fault-reports.ts';
 import type { FaultScope } from './fault-scope.ts';

@@ -6,7 +6,7 @@ import type { Fault, FaultInput, FaultKind } from '../ports/faults.ts';
 import { Acceptance } from '../queue/enqueue/acceptance.ts';
 import type { FaultHooks } from '../queue/fault-hooks.ts';
 import type { QueueService } from '../queue/queue-service.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { LeaseToken, SendOutcome } from '../queue-types.ts';
 import { EnqueueFaults } from './enqueue-faults.ts';
 import { CallFaults } from './call-faults.ts';

@@ -12,7 +12,7 @@ import {
   type Enqueue,
 } from '../queue/reports/enqueues.ts';
 import { placeOf, Sent } from '../queue/reports/reporting.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { EventLog } from './event-log.ts';
 import type { NamedConsumer } from '../waiting-types.ts';
 import { storedContentOf } from '../queue/reports/stored-content.ts';

@@ -5,7 +5,7 @@ import type { OutgoingMessage } from '../message.ts';
 import { MessageView } from '../message-codec.ts';
 import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../records/records.ts';
 import { ReusedRecord, setExtras } from '../queue/enqueue/enqueue-record.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { Address, OutboxPort } from '../queue/enqueue/outbox-port.ts';
 import type { QueueService } from '../queue/queue-service.ts';
 import type { AppendReport } from './append-reports.ts';

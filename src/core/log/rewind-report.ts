@@ -2,7 +2,7 @@ import type { CoreContext } from '../core-context.ts';
 import { expectCopy, reportArrived } from '../queue/reports/enqueues.ts';
 import { countDrops, reportDrop } from '../queue/reports/drops.ts';
 import { BULK_EVENTS_MAX, isReporting, placeOf } from '../queue/reports/reporting.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { EventLog } from './event-log.ts';
 
 /** Reports the messages that a rewind restores and removes, up to `BULK_EVENTS_MAX` of each. One event without an id stands for the rest. */

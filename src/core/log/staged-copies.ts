@@ -1,6 +1,6 @@
 import type { Steps } from '../../base/slices.ts';
 import type { CoreContext } from '../core-context.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { RewindReport } from './rewind-report.ts';
 
 interface StagedCopy {

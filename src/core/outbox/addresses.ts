@@ -10,7 +10,7 @@ import { CONTROLLER, type PeerPartitions, type Place } from '../ports/peer-parti
 import { setExtras } from '../queue/enqueue/enqueue-record.ts';
 import { EnqueueWriter } from '../queue/enqueue/enqueue-writer.ts';
 import { FORMS, type Form } from '../queue/enqueue/forms.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type {
   Address,
   Handling,

@@ -2,7 +2,7 @@ import { isInternalSubscriptionName } from '../channel-name.ts';
 import { BrokerError } from '../errors.ts';
 import type { MessageView } from '../message-codec.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { Envelope } from './outbox-messages.ts';
 
 /** Whether a queue takes a message that was sent in another partition. An internal subscription takes all that was confirmed. */

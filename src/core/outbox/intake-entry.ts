@@ -10,7 +10,7 @@ import { newEnqueueRecord } from '../queue/enqueue/enqueue-record.ts';
 import type { Execution } from '../queue/enqueue/execution.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
 import { FORMS } from '../queue/enqueue/forms.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { copyOf } from '../queue/dead-letter/mover.ts';
 import type { Address, Handling } from '../queue/enqueue/outbox-port.ts';
 import type { QueueService } from '../queue/queue-service.ts';

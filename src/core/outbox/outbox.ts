@@ -3,7 +3,7 @@ import type { PeerPartitions } from '../ports/peer-partitions.ts';
 import { notLeader } from '../ports/leadership.ts';
 import { Bodies } from '../queue/state/bodies.ts';
 import { Effects } from '../queue/state/effects.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { Senders } from './senders.ts';
 import { encodeBatch, type OutboxMessage } from './outbox-messages.ts';
 

@@ -3,7 +3,7 @@ import type { CoreContext } from '../core-context.ts';
 import type { EnqueueRecord } from '../records/records.ts';
 import type { PeerPartitions } from '../ports/peer-partitions.ts';
 import type { Channels } from '../queue/channels.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { Senders } from './senders.ts';
 import { Outbox } from './outbox.ts';
 import { envelopeStart } from './outbox-messages.ts';

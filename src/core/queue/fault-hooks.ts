@@ -8,7 +8,8 @@ import type {
   SendOutcome,
   Settlement,
 } from '../queue-types.ts';
-import type { GroupedQueue, Queue } from './state/grouped-queue.ts';
+import type { GroupedQueue } from './state/grouped-queue.ts';
+import type { Queue } from './state/queue.ts';
 
 /** The bodies to deliver, and the request that takes them. */
 export interface GrantContent {

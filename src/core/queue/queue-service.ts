@@ -1,4 +1,3 @@
-import { expiryTime } from '../../base/expiry.ts';
 import { SystemIds, type IdSource } from '../../base/ids.ts';
 import type { DeadlineSource } from '../../base/scheduler.ts';
 import { runAtOnce, runInSlices, type Steps } from '../../base/slices.ts';
@@ -8,11 +7,11 @@ import type { CoreContext } from '../core-context.ts';
 import { BrokerError } from '../errors.ts';
 import type { OutgoingMessage } from '../message.ts';
 import { isFarBehind } from './state/backlog.ts';
-import { setAsideWaiting } from './dead-letter/damaged-bodies.ts';
-import { readOrDamage } from './state/stored-bytes.ts';
-import { DamagedBytes } from '../ports/journal.ts';
 import { notLeader } from '../ports/leadership.ts';
 import { Browser } from './browse/browser.ts';
+import { peek } from './browse/peek.ts';
+import { statsOf } from './inspect/stats.ts';
+import { applySettings } from './state/settings-changes.ts';
 import { Commits } from './commit/commits.ts';
 import { ChosenDeliveries } from './dispatch/chosen-deliveries.ts';
 import { LockService } from './locks/lock-service.ts';
@@ -24,15 +23,14 @@ import { Executor } from './enqueue/execution.ts';
 import { FORMS, type Form } from './enqueue/forms.ts';
 import { abandonArrival, landArrival } from './enqueue/landing.ts';
 import type { SendOptions } from '../send-types.ts';
-import { activityOf } from './state/activity.ts';
 import { Bodies } from './state/bodies.ts';
 import type { ChannelIds } from './channels.ts';
 import { COUNTED_EVENTS } from './state/counted-events.ts';
 import { Channels } from './channels.ts';
 import { DeadLetters } from './dead-letter/dead-letters.ts';
-import { MessageOut } from './dispatch/delivery.ts';
 import { Effects } from './state/effects.ts';
-import type { GroupedQueue, Queue } from './state/grouped-queue.ts';
+import type { GroupedQueue } from './state/grouped-queue.ts';
+import type { Queue } from './state/queue.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import type { EarlyDelivery } from './state/early-deliveries.ts';
 import { LapsedLeases } from './settle/lapsed-leases.ts';
@@ -44,8 +42,6 @@ import { QueueLimits } from './limits/queue-limits.ts';
 import { Purger } from './settle/purger.ts';
 import { Returns } from './settle/returns.ts';
 import { Settlements } from './settle/settlements.ts';
-import { readyInOrder } from './state/priority-levels.ts';
-import { slotsBySequence, slotsOf } from './state/slot-list.ts';
 import { Sweeper } from './settle/sweeper.ts';
 import { UnansweredSettlements } from './settle/unanswered-settlements.ts';
 import type { QueueStats } from '../queue-stats-types.ts';
@@ -65,16 +61,8 @@ import type {
   SettleResult,
 } from '../queue-types.ts';
 import { reportRemoval } from './reports/drops.ts';
-import { isLimited } from './state/bounds.ts';
-import { losslessLoad } from './limits/room.ts';
 import { HeldLeases } from './settle/held-leases.ts';
 import { OverdueLeases } from './settle/overdue-leases.ts';
-
-/** Up to this many members, scanning them is faster than defining a lazy getter. */
-const EAGER_MEMBERS_MAX = 32;
-
-/** Most messages that one peek returns. */
-const PEEK_MAX = 10_000;
 
 /** All operations on queues of one partition. */
 export class QueueService {
@@ -352,65 +340,8 @@ export class QueueService {
     return this.#settlements.slotOf(token) >= 0;
   }
 
-  async peek(name: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {
-    const { table } = this.#core.queues;
-    const now = expiryTime(this.#core.clock);
-    const slots: number[] = [];
-    let bytesLeft = options.maxBytes ?? Infinity;
-    for (const slot of this.#slotsIn(name, options.state)) {
-      if (slots.length >= Math.min(max, PEEK_MAX) || bytesLeft <= 0) break;
-      const expiresAt = table.extras.get(slot)?.expiresAt ?? 0;
-      if (expiresAt !== 0 && expiresAt <= now) continue;
-      slots.push(slot);
-      bytesLeft -= table.length(slot);
-    }
-    // Capture everything before the first await, since the messages may change state meanwhile.
-    const { translators } = this.#core;
-    const found = slots.map((slot) => {
-      const queue = this.#core.queues.byId.get(table.queue(slot)) as Queue;
-      const body = this.bodies.peek(slot);
-      const source = { payload: body ?? UNREAD, translators, leaseEndsAt: undefined };
-      const out = new MessageOut(queue, slot, table, source);
-      return {
-        out,
-        slot,
-        position: body === undefined ? table.position(slot) : -1,
-        length: table.length(slot),
-      };
-    });
-    const isReady = (options.state ?? 'ready') === 'ready';
-    const damaged = new Set<MessageOut>();
-    for (const { out, slot, position, length } of found) {
-      if (position < 0) continue;
-      const body = await readOrDamage(this.#core, position, length);
-      if (body instanceof DamagedBytes) {
-        if (isReady) setAsideWaiting(this.#core, slot, position, body);
-        damaged.add(out);
-      } else out.fill(body);
-    }
-    // The next ready messages take the places of the damaged ones.
-    if (isReady && damaged.size > 0) return this.peek(name, max, options);
-    return found.map(({ out }) => out).filter((out) => !damaged.has(out));
-  }
-
-  /** The slots of a queue or of one message group that are in a state. Ready ones come by group and falling priority. */
-  *#slotsIn(name: ChannelName, state: PeekOptions['state'] = 'ready'): Generator<number> {
-    const { groupedQueue, only } = this.channels.forConsumer(name, false);
-    const { table, byName } = this.#core.queues;
-    const one = only === undefined ? undefined : byName.get(only);
-    if (only !== undefined && one === undefined) return;
-    if (state === 'ready') {
-      const members = one === undefined ? [...groupedQueue.members] : [one];
-      if (groupedQueue.keyed !== undefined)
-        yield* slotsBySequence(
-          table,
-          members.flatMap(({ lists }) => lists),
-        );
-      else for (const member of members) yield* readyInOrder(member);
-      return;
-    }
-    const slots = state === 'delayed' ? slotsOf(table, groupedQueue.delayed) : groupedQueue.inFlight.values();
-    for (const slot of slots) if (one === undefined || table.queue(slot) === one.id) yield slot;
+  peek(name: ChannelName, max: number, options: PeekOptions = {}): Promise<readonly PeekedMessage[]> {
+    return peek({ core: this.#core, channels: this.channels, bodies: this.bodies }, name, max, options);
   }
 
   purge(name: ChannelName, scope: PurgeScope, isOneStep = false): Promise<PurgeResult> {
@@ -419,7 +350,7 @@ export class QueueService {
 
   /** Applies new settings in memory. The caller has journaled them. */
   update(groupedQueue: GroupedQueue, settings: QueueSettings): void {
-    this.#core.queues.updateSettings(groupedQueue, settings);
+    applySettings(this.#core.queues, groupedQueue, settings);
     this.#core.queues.touch(groupedQueue);
   }
 
@@ -457,56 +388,7 @@ export class QueueService {
 
   stats(name: ChannelName, withActivity = false): QueueStats | undefined {
     const queue = this.channels.find(name);
-    if (queue === undefined) return undefined;
-    const { groupedQueue } = queue;
-    const one = queue.isGroup;
-    const isSmall = groupedQueue.members.size <= EAGER_MEMBERS_MAX;
-    const stats = {
-      channel: queue.name,
-      settings: groupedQueue.settings,
-      ready: one ? queue.ready : groupedQueue.ready,
-      delayed: one ? queue.delayedCount : groupedQueue.delayed.count,
-      inFlight: one ? queue.inFlight + queue.picked : groupedQueue.inFlight.size + groupedQueue.picked,
-      bytes: groupedQueue.bytes,
-      bodyBytes: groupedQueue.bodyBytes,
-      readyBodyBytes:
-        groupedQueue.members.size === 1 || groupedQueue.keyed !== undefined
-          ? groupedQueue.readyBytes
-          : undefined,
-      subChannels: groupedQueue.members.size - 1,
-      consumers: groupedQueue.consumers.length,
-      waiters: groupedQueue.waiters.size + (groupedQueue.locks?.acquirers.size ?? 0),
-      firstSequence: isSmall ? this.#firstSequence(groupedQueue) : 0,
-      lastSequence: groupedQueue.nextSequence - 1,
-      sent: groupedQueue.sent,
-      movedIn: groupedQueue.movedIn || undefined,
-      delivered: groupedQueue.delivered,
-      acknowledged: groupedQueue.acknowledged,
-      expired: groupedQueue.expired,
-      deadLettered: groupedQueue.deadLettered,
-      isBlocked: groupedQueue.isBlocked || undefined,
-      parked: (one ? queue.parked : groupedQueue.parked) || undefined,
-      heldDeadLetters: this.#core.queues.heldDeadLetters.of(groupedQueue)?.bySlot.size,
-      load: isLimited(groupedQueue.settings) ? losslessLoad(this.#core.queues, groupedQueue) : undefined,
-      activity: withActivity
-        ? activityOf(groupedQueue, this.#core.queues.table, this.#core.clock.now())
-        : undefined,
-    };
-    // `firstSequence` scans every member, so with many members it is computed on access.
-    return isSmall
-      ? stats
-      : Object.defineProperty(stats, 'firstSequence', { get: () => this.#firstSequence(groupedQueue) });
-  }
-
-  /** The sequence of the first ready message; 0 = none. */
-  #firstSequence(groupedQueue: GroupedQueue): number {
-    const { queues } = this.#core;
-    let first = Infinity;
-    for (const member of groupedQueue.members) {
-      const slot = member.front;
-      if (slot >= 0) first = Math.min(first, queues.table.sequence(slot));
-    }
-    return first === Infinity ? 0 : first;
+    return queue && statsOf(this.#core, queue, withActivity);
   }
 
   /** See `Broker.channelNames`. */
@@ -523,5 +405,3 @@ export class QueueService {
     return out.sort();
   }
 }
-
-const UNREAD = new Uint8Array(1);

@@ -1,6 +1,6 @@
 import type { ByteReader, ByteWriter } from '../../base/bytes.ts';
 import type { ChannelName } from '../channel-name.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { QueueStore } from '../queue/state/queue-store.ts';
 
 /**

@@ -1,4 +1,5 @@
 import { isPastRetention, isPastTtl } from '../queue/state/ages.ts';
+import { applySettings } from '../queue/state/settings-changes.ts';
 import { State } from '../queue/state/message-table.ts';
 import type { ChannelName } from '../channel-name.ts';
 import type { CoreContext } from '../core-context.ts';
@@ -11,7 +12,8 @@ import { DEFAULT_LOG_SETTINGS } from '../log-types.ts';
 import { requireKnownFeature, STORE_FEATURE_KIND } from '../ports/store-features.ts';
 import { setExtras } from '../queue/enqueue/enqueue-record.ts';
 import type { StoredState } from '../queue/state/group-states.ts';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { applyTransfer } from '../queue/enqueue/transfer-record.ts';
 import { applyPurge } from '../queue/settle/purge.ts';
 import type { QueueService } from '../queue/queue-service.ts';
@@ -97,7 +99,7 @@ export class Recovery implements RecordVisitor {
   channelSettings(id: number, settings: string): void {
     const groupedQueue = this.#parts.core.queues.byId.get(id)?.groupedQueue;
     if (groupedQueue !== undefined) {
-      this.#parts.core.queues.updateSettings(groupedQueue, {
+      applySettings(this.#parts.core.queues, groupedQueue, {
         ...DEFAULT_QUEUE_SETTINGS,
         ...(JSON.parse(settings) as QueueSettings),
       });

@@ -1,7 +1,8 @@
 import type { CoreContext } from '../core-context.ts';
 import { listedSlots } from '../log/held-copies.ts';
 import { setExtras } from '../queue/enqueue/enqueue-record.ts';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import type { EnqueueRecord, Stored } from '../records/records.ts';
 
 /** Messages staged by rewinds during replay. They stay pending until their rewind's final record. */

@@ -1,6 +1,7 @@
 import { EventLog } from '../log/event-log.ts';
 import { listedSlots } from '../log/held-copies.ts';
-import type { GroupedQueue, Queue } from '../queue/state/grouped-queue.ts';
+import type { GroupedQueue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { State } from '../queue/state/message-table.ts';
 import type { QueueStore } from '../queue/state/queue-store.ts';
 import type { RegistryEntry } from '../registry/types.ts';

@@ -1,5 +1,5 @@
 import type { CoreContext } from '../core-context.ts';
-import type { Queue } from '../queue/state/grouped-queue.ts';
+import type { Queue } from '../queue/state/queue.ts';
 import { Chunk, CHUNK_SLOTS, SLOT_BYTES, State } from '../queue/state/message-table.ts';
 
 /* The message table's format in a checkpoint, where it follows the description. See `checkpoint.ts`. */

@@ -2,7 +2,8 @@ import { MessageView } from '../../../src/core/message-codec.ts';
 import type { LogService } from '../../../src/core/log/log-service.ts';
 import { LogService as Logs } from '../../../src/core/log/log-service.ts';
 import { State } from '../../../src/core/queue/state/message-table.ts';
-import type { GroupedQueue, Queue } from '../../../src/core/queue/state/grouped-queue.ts';
+import type { GroupedQueue } from '../../../src/core/queue/state/grouped-queue.ts';
+import type { Queue } from '../../../src/core/queue/state/queue.ts';
 import { QueueStore } from '../../../src/core/queue/state/queue-store.ts';
 import type { Journal } from '../../../src/core/ports/journal.ts';
 

@@ -16,7 +16,7 @@ import { requireLock } from '../state/held-lock.ts';
 import { backoffMs } from '../settle/returns.ts';
 import type { Settlements } from '../settle/settlements.ts';
 import type { Channels } from '../channels.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { State } from '../state/message-table.ts';
 import { SequenceIndex } from '../state/sequence-index.ts';
 import { counts } from '../../lease-ends.ts';

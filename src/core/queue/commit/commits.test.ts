@@ -15,7 +15,7 @@ import { BrokerError } from '../../errors.ts';
 import type { GroupLock } from '../../lock-types.ts';
 import type { OutgoingMessage } from '../../message.ts';
 import { InjectedFault } from '../../ports/faults.ts';
-import { Queue } from '../state/grouped-queue.ts';
+import { Queue } from '../state/queue.ts';
 import { MessageTable } from '../state/message-table.ts';
 
 const channel = 'q' as ChannelName;

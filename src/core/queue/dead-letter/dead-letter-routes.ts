@@ -8,7 +8,7 @@ import type { Admission } from '../enqueue/admission.ts';
 import { FORMS, type Form } from '../enqueue/forms.ts';
 import { mayRefuse } from '../limits/room.ts';
 import type { Channels } from '../channels.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Death, HeldDeadLetter } from '../state/held-dead-letters.ts';
 import type { PendingDeadLetters } from './pending-dead-letters.ts';
 import type { RouteTargets } from './route-targets.ts';

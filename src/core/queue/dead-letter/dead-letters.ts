@@ -13,7 +13,7 @@ import type { Admission } from '../enqueue/admission.ts';
 import type { Bodies } from '../state/bodies.ts';
 import type { Channels } from '../channels.ts';
 import type { Effects } from '../state/effects.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { isPastTtl } from '../state/ages.ts';
 import { HeldDeadLetterRetries } from './held-dead-letter-retries.ts';
 import { DeadLetterRoutes, type DeadLetterLogs } from './dead-letter-routes.ts';

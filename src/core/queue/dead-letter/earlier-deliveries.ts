@@ -1,6 +1,6 @@
 import type { ByteWriter } from '../../../base/bytes.ts';
 import { RecordType, writeRequeue, writeSequences } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Extras, MessageTable } from '../state/message-table.ts';
 
 /**

@@ -6,7 +6,8 @@ import { setAsidePicked } from './damaged-bodies.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 import type { Bodies } from '../state/bodies.ts';
 import type { Effects } from '../state/effects.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { heldUntil, isHeld, type Death, type HeldDeadLetter } from '../state/held-dead-letters.ts';
 import type { Forwarding, DeadLetterPlace, DeadLetterRoutes } from './dead-letter-routes.ts';
 

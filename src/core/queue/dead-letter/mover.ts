@@ -22,7 +22,7 @@ import type { Bodies } from '../state/bodies.ts';
 import type { Channels } from '../channels.ts';
 import { firstReceiveTime, totalDeliveries } from './earlier-deliveries.ts';
 import type { Effects } from '../state/effects.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { LapsedLeases } from '../settle/lapsed-leases.ts';
 import type { PendingDeadLetters } from './pending-dead-letters.ts';
 import type { Handling } from '../enqueue/outbox-port.ts';

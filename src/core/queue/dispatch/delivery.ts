@@ -3,7 +3,7 @@ import type { StoredMessage } from '../../message.ts';
 import type { Translators } from '../../message-codec.ts';
 import { MessageView } from '../../message-codec.ts';
 import { firstReceiveTime } from '../dead-letter/earlier-deliveries.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { MessageTable } from '../state/message-table.ts';
 import type { Delivery, PeekedMessage } from '../../queue-types.ts';
 

@@ -1,6 +1,6 @@
 import { NOT_HELD_RETRY_MS, type CoreContext } from '../../core-context.ts';
 import type { PendingOperation } from '../../records/pipeline.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 
 /**
  * Blocks ordered message groups until the acknowledgements written so far are durable. Otherwise a consumer could see the next message

@@ -1,4 +1,5 @@
-import type { GroupedQueue, OrderedBatch } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { OrderedBatch } from '../state/queue.ts';
 import type { QueueStore } from '../state/queue-store.ts';
 
 /** The lease of a message whose acknowledgement waits for an earlier message is renewed for this long whenever it ends. */

@@ -4,7 +4,7 @@ import { mintedId } from '../../message-codec.ts';
 import type { SendResult } from '../../queue-types.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
 import type { EarlyDelivery } from '../state/early-deliveries.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Origin } from './landing.ts';
 
 /** An accepted message, which is also the result that its sender gets. It takes an `AdmittedBatch` to make one. */

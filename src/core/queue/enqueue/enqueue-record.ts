@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { OutgoingMessage } from '../../message.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { arrivalTerms, type ArrivalRequest } from './arrival-terms.ts';
 import type { Handling } from './outbox-port.ts';
 

@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.ts';
 import type { OutgoingMessage } from '../../message.ts';
 import { encodeMessage } from '../../message-codec.ts';
 import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 
 const SCRATCH_BYTES = 4096;
 

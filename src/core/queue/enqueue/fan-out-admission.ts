@@ -4,7 +4,7 @@ import { BrokerError, NOT_ADMITTED } from '../../errors.ts';
 import type { AdmitRequest, QueueTarget } from '../../send-types.ts';
 import type { Channels } from '../channels.ts';
 import { queueIsFull } from '../state/bounds.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Admission } from './admission.ts';
 import type { AdmittedBatch } from './admitted-batch.ts';
 import { FORMS } from './forms.ts';

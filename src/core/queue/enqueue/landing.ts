@@ -1,6 +1,6 @@
 import type { CoreContext } from '../../core-context.ts';
 import { countDrops } from '../reports/drops.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 
 interface OriginRules {
   /** Whether it counts in its queue's `sent`. Otherwise it counts in `movedIn`. */

@@ -3,7 +3,7 @@ import type { DeadLetterCopy, Routing } from '../../dead-letter-types.ts';
 import type { AppendResult } from '../../log-types.ts';
 import type { MessagePolicy, OutgoingMessage, Provenance } from '../../message.ts';
 import type { EnqueueRecord } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { AdmittedBatch } from './admitted-batch.ts';
 import type { Form } from './forms.ts';
 import type { Acceptance } from './acceptance.ts';

@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { EntryWriter } from '../../records/entry-writer.ts';
 import { RecordType, writeSequences } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { ImmediateSource, TransactionalSource } from './plan.ts';
 
 /** A message that has been picked in order to move it. */

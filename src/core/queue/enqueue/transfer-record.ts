@@ -1,7 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { EntryWriter } from '../../records/entry-writer.ts';
 import { RecordType, writeEnqueueRecord, type EnqueueRecord } from '../../records/records.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 
 /** A message that changes from one durable queue to another. Its stored bytes stay where they are. */
 interface SlotTransfer {

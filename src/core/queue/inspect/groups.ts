@@ -5,7 +5,8 @@ import { MessageView } from '../../message-codec.ts';
 import type { ProtocolView } from '../../ports/observer.ts';
 import type { InspectedGroup, InspectedGroups } from '../../waiting-types.ts';
 import { messageIn } from '../reports/reporting.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { readOrDamage } from '../state/stored-bytes.ts';
 import { DamagedBytes } from '../../ports/journal.ts';
 

@@ -2,7 +2,8 @@ import type { CoreContext } from '../../core-context.ts';
 import type { Wait } from '../../waiting-types.ts';
 import { hungry, type ConsumerState } from '../state/consumer-rotation.ts';
 import { isFarBehind } from '../state/backlog.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { namesOf, POLLING_MS, type QueueLeases } from './queue-leases.ts';
 
 /** Why the ready messages of a queue, or of a group that is not blocked, are not being delivered. */

@@ -1,5 +1,5 @@
 import type { CoreContext } from '../../core-context.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 
 /**
  * Call it when `expired` is about to leave. If the queue's router asks for it, this ends the TTL of the group's other ready messages.

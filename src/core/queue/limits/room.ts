@@ -3,7 +3,8 @@ import type { QueueLoad } from '../../queue-stats-types.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import { countedDelayed, exceeds, isLimited, NOTHING } from '../state/bounds.ts';
 import { Demand, type Arrival, type DemandContext } from './demand.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { QueueStore } from '../state/queue-store.ts';
 
 /** The room below a queue's length limits, which one batch uses up. */

@@ -3,7 +3,7 @@ import type { CoreContext } from '../../core-context.ts';
 import type { Provenance, StoredMessage } from '../../message.ts';
 import type { EventDetails, PlainEventKind } from '../../ports/observer.ts';
 import type { DeadLetterReason, QueueSettings } from '../../queue-types.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { firstEvent, reportNotEnqueued, reportPublished, storedEnqueue } from './enqueues.ts';
 import { reportDrop } from './drops.ts';
 import { idIn, placeOf, resourceNamed } from './reporting.ts';

@@ -2,7 +2,8 @@ import type { CoreContext } from '../../core-context.ts';
 import { DROP_REASONS, type Drop, type DropReason } from '../../drop-reasons.ts';
 import type { EventDetails } from '../../ports/observer.ts';
 import type { SettleReport } from '../../queue-types.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { BULK_EVENTS_MAX, idIn, isReporting, placeOf } from './reporting.ts';
 
 /* Unlike the rest of this folder, these functions are called whether or not events are observed. */

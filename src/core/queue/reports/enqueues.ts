@@ -4,7 +4,7 @@ import type { OutgoingMessage, Provenance, StoredMessage } from '../../message.t
 import { newEvent, type EventDraft, type EventPlace, type MessageContent } from '../../ports/observer.ts';
 import type { SendOutcome } from '../../queue-types.ts';
 import { Acceptance } from '../enqueue/acceptance.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { messageIn, placeNamed, placeOf, Sent } from './reporting.ts';
 import { storedContentOf } from './stored-content.ts';
 

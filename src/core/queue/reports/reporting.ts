@@ -11,7 +11,7 @@ import type {
 } from '../../message.ts';
 import { MessageView, originTags, type Translators } from '../../message-codec.ts';
 import type { EventPlace, MessageContent } from '../../ports/observer.ts';
-import type { Queue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { StoredContent } from './stored-content.ts';
 
 /** Most events for single messages that one purge, deletion or seek reports. */

@@ -1,6 +1,7 @@
 import type { CoreContext } from '../../core-context.ts';
 import { PurgeBits } from '../../records/records.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { SlotList } from '../state/slot-list.ts';
 import type { PurgeResult } from '../../queue-types.ts';
 

@@ -1,7 +1,8 @@
 import type { CoreContext } from '../../core-context.ts';
 import type { QueueLimits } from '../limits/queue-limits.ts';
 import { takeDue } from './due-slots.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { State } from '../state/message-table.ts';
 import type { Returns } from './returns.ts';
 import { expireLeases } from './lease-expiry.ts';

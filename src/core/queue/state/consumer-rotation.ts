@@ -1,7 +1,7 @@
 import { LinkedList, type Link } from '../../../base/linked-list.ts';
 import type { ChannelName } from '../../channel-name.ts';
 import type { ConsumeRequest } from '../../queue-types.ts';
-import type { Queue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import type { MayStall, Pause } from './pauses.ts';
 
 /** Finds the ready messages of one queue that a selector wants. */

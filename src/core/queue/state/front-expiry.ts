@@ -3,7 +3,8 @@
  * when it reaches the front, so the sweeper removes it even if nothing else looks at the queue.
  */
 import { NOTHING } from './bounds.ts';
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import { State, type MessageTable } from './message-table.ts';
 
 /** The ready message that can expire, once one of this level has left. -1 if there is none. */

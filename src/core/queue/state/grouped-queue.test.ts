@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest';
 import { channelName } from '../../channel-name.ts';
 import { DEFAULT_QUEUE_SETTINGS } from '../../queue-types.ts';
-import { GroupedQueue, Queue } from './grouped-queue.ts';
+import { GroupedQueue } from './grouped-queue.ts';
+import { Queue } from './queue.ts';
 import { MessageTable } from './message-table.ts';
 
 it('forgets groups that were served through their locks, and keeps the order of the others', () => {

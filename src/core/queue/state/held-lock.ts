@@ -5,7 +5,7 @@ import { BrokerError } from '../../errors.ts';
 import type { AcquiredLock, AcquireRequest, GroupLock } from '../../lock-types.ts';
 import type { Delivery, ReceiveRequest } from '../../queue-types.ts';
 import type { NamedConsumer } from '../../waiting-types.ts';
-import type { Queue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 
 /** A call that waits in a list. Ending it takes it off the list. */
 export interface Waiting<Request, Result> {

@@ -1,4 +1,5 @@
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import type { Pause } from './pauses.ts';
 
 /** Why a queue's dispatch has paused, and whether it has lagged for so long that the queue's limits apply nevertheless. */

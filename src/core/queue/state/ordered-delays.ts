@@ -1,5 +1,6 @@
 /* Applies a queue's delay to the messages that its ordered groups already have. */
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import type { QueueStore } from './queue-store.ts';
 import { slotsOf } from './slot-list.ts';
 

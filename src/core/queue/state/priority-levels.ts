@@ -3,7 +3,7 @@
  * the normal priority, and the lower priorities have the levels from 1 on. So a backlog keeps its place when a queue gets that setting.
  */
 import type { QueueSettings } from '../../queue-types.ts';
-import type { Queue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import { slotsBySequence, slotsOf } from './slot-list.ts';
 
 /** With `ordering`, the level of requeued messages. It is above every priority. */

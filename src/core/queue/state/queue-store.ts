@@ -14,14 +14,14 @@ import { Directory } from './directory.ts';
 import { EarlyDeliveries } from './early-deliveries.ts';
 import { expiringFront } from './front-expiry.ts';
 import { GroupStates } from './group-states.ts';
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import { deathOf, HeldDeadLetters, isHeld } from './held-dead-letters.ts';
 import { MessageTable, State } from './message-table.ts';
 import type { LimitState } from './limit-state.ts';
-import { boundDelay, raiseDelays, raisedDelayEnd } from './ordered-delays.ts';
+import { boundDelay, raisedDelayEnd } from './ordered-delays.ts';
 import { Orphans } from './orphans.ts';
 import { REQUEUED_LEVEL } from './priority-levels.ts';
-import { armLives, restartDeliveryCounts } from './settings-changes.ts';
 import { TrackedMessages } from './tracked-messages.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import type { OnViolation } from '../../ports/invariants.ts';
@@ -97,30 +97,6 @@ export class QueueStore {
 
   createQueue(id: number, name: ChannelName, settings: QueueSettings): Queue {
     return this.directory.createQueue(id, name, settings);
-  }
-
-  updateSettings(groupedQueue: GroupedQueue, settings: QueueSettings): void {
-    const isDelayRaised =
-      settings.orderedDelayRaisedAt !== undefined &&
-      (settings.orderedDelayMsMax ?? 0) > (groupedQueue.settings.orderedDelayMsMax ?? 0);
-    restartDeliveryCounts(this, groupedQueue, settings);
-    const { expiry } = groupedQueue;
-    const normal = groupedQueue.settings.ordering?.normal;
-    this.directory.setSettings(groupedQueue, settings);
-    const hasOtherFronts =
-      expiry !== undefined && (groupedQueue.expiry !== expiry || settings.ordering?.normal !== normal);
-    if (isDelayRaised) raiseDelays(this, groupedQueue);
-    // A lowered length limit also applies to existing messages.
-    for (const member of groupedQueue.members) this.#noteGrown(member);
-    // Check retention soon, whatever the previous period was.
-    if (settings.retentionMs > 0 && groupedQueue.ready > 0) this.retention.set(groupedQueue.base.id, 0);
-    else this.retention.remove(groupedQueue.base.id);
-    if (settings.retentionMs > 0 || hasOtherFronts) armLives(this, groupedQueue);
-    if (settings.orderedDelayMsMax === undefined) return;
-    for (let slot = groupedQueue.delayed.head, next = -1; slot >= 0; slot = next) {
-      next = this.table.next(slot);
-      boundDelay(this, this.queueOf(slot), slot);
-    }
   }
 
   /** Removes a message group if it is empty. Returns whether it did. */
@@ -308,7 +284,8 @@ export class QueueStore {
     queue.countTurn(this.table.priority(slot));
   }
 
-  #noteGrown(queue: Queue): void {
+  /** Call when a queue may have come to exceed a length limit. */
+  noteGrown(queue: Queue): void {
     if (dropsHead(queue.groupedQueue.settings)) this.limits.noteGrowth(queue);
   }
 
@@ -317,7 +294,7 @@ export class QueueStore {
     queue.groupedQueue.delayed.append(this.table, slot);
     queue.delayedCount++;
     if (this.countDelayed(queue, slot, 1)) {
-      this.#noteGrown(queue);
+      this.noteGrown(queue);
       this.touch(queue.groupedQueue);
     }
     if (this.isParked(slot)) {
@@ -369,7 +346,7 @@ export class QueueStore {
     }
     this.#compareFront(queue);
     groupedQueue.enroll(queue);
-    this.#noteGrown(queue);
+    this.noteGrown(queue);
     this.touch(groupedQueue);
   }
 

@@ -1,4 +1,5 @@
-import type { GroupedQueue, Queue } from './grouped-queue.ts';
+import type { GroupedQueue } from './grouped-queue.ts';
+import type { Queue } from './queue.ts';
 import { State, type MessageTable } from './message-table.ts';
 
 /** A run is not compacted before it has this many entries. */
