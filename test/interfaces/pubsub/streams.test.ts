@@ -50,6 +50,20 @@ describe('idle streams', () => {
   });
 });
 
+it('applies the acknowledgements that a stopping node hands over after the end of their stream', async () => {
+  const world = await worldWith({});
+  const stream = new Stream(world, 'sub');
+  await world.publish('top', 'a');
+  await ticks();
+  const ackIds = stream.responses.flatMap(({ receivedMessages }) => receivedMessages.map((one) => one.ackId));
+  expect(ackIds).toHaveLength(1);
+  stream.close();
+  stream.send({ ackIds });
+  await ticks();
+  world.clock.advance(60_000);
+  expect(await world.pull('sub')).toEqual([]);
+});
+
 describe('the in-flight limit of a subscription', () => {
   it('lets a stream continue when the leases of Pull calls have expired', async () => {
     const world = await worldWith({ maxInflightPerSubscription: 2 });

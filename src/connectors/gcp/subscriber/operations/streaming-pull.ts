@@ -37,9 +37,11 @@ class StreamSession {
   }
 
   request(request: StreamingPullRequestView): void {
-    if (this.#over) return;
     try {
-      if (this.#subscription === undefined || this.#stream === undefined) this.#open(request);
+      // The last acknowledgements follow the end of the call if the client's node is stopping.
+      if (this.#over) {
+        if (this.#subscription !== undefined) this.#settle(this.#subscription, request);
+      } else if (this.#subscription === undefined || this.#stream === undefined) this.#open(request);
       else this.#later(this.#subscription, this.#stream, request);
     } catch (caught) {
       this.#fail(caught);

@@ -125,7 +125,7 @@ export class LeaderServer implements ForwardedHandlers {
     try {
       await this.#options.placement.current();
       await records.read((record) => {
-        if (record.kind === Kind.leaving) call?.cut(this.#options.reopen);
+        if (record.kind === Kind.leaving) call?.cutForLeavingNode(this.#options.reopen);
         else if (call !== undefined) call.take(record);
         else if (head === undefined) head = decodeHead(record.bytes);
         else {

@@ -54,7 +54,10 @@ export interface RoutedService {
   readonly onLeases?: ReadonlySet<string>;
   /** By method name: the answer to a long poll that a drain ends. Without one, the call fails. */
   readonly emptyAnswers?: Readonly<Record<string, unknown>>;
-  /** Bidirectional methods whose streams stay open when their leader changes. The requests that it may not have read are repeated. */
+  /**
+   * Bidirectional methods whose streams stay open when their leader changes. The requests that it may not have read are repeated. When the
+   * client's node stops, the handler may get the last requests after `cancelled`.
+   */
   readonly following?: Readonly<Record<string, OpeningOf>>;
   /** Methods that are answered locally even while the cluster is unavailable. */
   readonly open?: ReadonlySet<string>;

@@ -331,6 +331,15 @@ describe('a stream', () => {
     expect(served.map(({ node, heard }) => [node, ...heard])).toEqual([['near', 'first']]);
   });
 
+  it('that follows its leader hands over the requests that its client’s node has read while it drains', async () => {
+    const { call, nodes } = await twoNodes();
+    const { client, server } = await call('stay');
+    nodes.near.routed.drain();
+    client.emit('data', 'last');
+    await turns();
+    expect([server.heard, client.outcome]).toMatchObject([['first', 'cancelled', 'last'], UNAVAILABLE]);
+  });
+
   it('gives its client what is on the way when that one’s node drains', async () => {
     const { call, nodes } = await twoNodes();
     const { client, server } = await call('talk');

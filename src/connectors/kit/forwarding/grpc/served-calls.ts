@@ -143,6 +143,17 @@ export class ServedStream implements Subscription, Bidi {
     this.#listeners.emit('cancelled');
   }
 
+  /** Like `cut`. A stream that follows its leader still delivers the requests that its client's node has read, which nobody would repeat. */
+  cutForLeavingNode(status: GrpcStatus): void {
+    if (this.#isEnded || this.#parts.method.openingOf === undefined) {
+      this.cut(status);
+      return;
+    }
+    this.#isEnded = true;
+    this.#records.send(Kind.status, encodeStatus(status));
+    this.#listeners.emit('cancelled');
+  }
+
   pause(): void {
     this.#inbox.pause();
   }
