@@ -1,4 +1,6 @@
+import { once } from 'node:events';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { channelName } from '../../../src/core/channel-name.ts';
 import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import type { AmqpServer } from './amqp-server.ts';
 import { startAmqpServer } from './amqp-server.ts';
@@ -54,6 +56,20 @@ describe('under a disk alarm', () => {
       'basic.return 312 NO_ROUTE  nowhere "x"',
       'basic.ack 1 false',
     ]);
+  });
+
+  it('confirms none of the publishes that it discards when their client leaves', async () => {
+    await raw.call(1, 'confirm.select', { nowait: false });
+    const received: Buffer[] = [];
+    raw.socket.on('data', (chunk: Buffer) => received.push(chunk));
+    raw.socket.cork();
+    for (const body of 'abc') raw.publish('q', body);
+    raw.send(0, 'connection.close', { replyCode: 200, replyText: '', classId: 0, methodId: 0 });
+    raw.socket.end();
+    await once(raw.socket, 'close');
+    // The class and the method of basic.ack.
+    expect(Buffer.concat(received).includes(Buffer.of(0, 60, 0, 80))).toBe(false);
+    expect(server.broker.queueStats(channelName('amqp.default.q'))?.sent).toBe(0);
   });
 
   it('blocks at a publish in a transaction, before the commit', async () => {

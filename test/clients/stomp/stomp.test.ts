@@ -11,6 +11,7 @@ import { STOMP_LIMITS } from '../../../src/connectors/amqp/stomp/config.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
 import { startServer, urlOf, useServer, type ServerOptions } from '../../support/broker/server.ts';
+import { quietTurns } from '../../support/harness/turns.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 import { CLOSED, frame, RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 
@@ -179,6 +180,24 @@ describe('a sender', () => {
     for (const id of ['1', '2', '3']) expect((await client.next()).headers).toEqual({ 'receipt-id': id });
     expect(depthOf('low', own)).toEqual([3, 0]);
   });
+
+  it.each(['half-closes', 'sends a bad frame', 'is stopped'])(
+    'gets no receipt for a send that is discarded because it %s while the disk is low',
+    async (ending) => {
+      const journal = new MemoryJournal();
+      const own = await ownServer({}, { journal });
+      const client = await login([], own);
+      await client.call('SEND', ['destination:/queue/left', 'persistent:true']);
+      journal.faults.lowSpace = true;
+      const last = frame(ending === 'sends a bad frame' ? 'NONSENSE' : 'DISCONNECT', ['receipt:2']);
+      client.socket.write(frame('SEND', ['destination:/queue/left', 'persistent:true', 'receipt:1']) + last);
+      if (ending === 'half-closes') client.socket.end();
+      await quietTurns(20);
+      await own.stop(0);
+      await expect.poll(() => client.isClosed).toBe(true);
+      expect(client.frames.filter(({ command }) => command === 'RECEIPT')).toEqual([]);
+    },
+  );
 
   it('declares its queue again after someone has deleted it', async () => {
     const client = await login();
