@@ -1,5 +1,4 @@
 import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
-import type * as v from 'valibot';
 import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import { withOperations, type ConnectorResources } from '../../kit/resources/resources.ts';
 import type { GcpConfig } from '../config.ts';
