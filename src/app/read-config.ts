@@ -26,7 +26,7 @@ import { givenValue, profileSources, withRelaxedSettings } from './profile.ts';
 import { chooseProtocols, unusedDeclarations, unusedParts } from './protocol-choice.ts';
 import { disagreeingNames } from './setting-names.ts';
 import { CONNECTOR_SWITCHES, crossProblems, SETTINGS, settingsSchema, type Config } from './settings.ts';
-import { configPaths, mergeFiles, type ConfigPath } from './sources/config-files.ts';
+import { configPaths, mergeFiles, withFileOfEntry, type ConfigPath } from './sources/config-files.ts';
 import {
   declarationSources,
   type DeclarationSource,
@@ -62,6 +62,8 @@ export interface ConfigInput {
 export interface LoadedConfig extends Loaded<Config> {
   /** Every source of the configuration, with its own declarations. */
   readonly sources: readonly DeclarationSource[];
+  /** With several files, makes a message that begins with an entry's position, such as `triggers[7]`, name that entry's file. */
+  readonly withFile: (message: string) => string;
 }
 
 /** Loads the configuration. Precedence: flags, environment, files, imports, defaults. Rejects with ConfigError. */
@@ -128,8 +130,13 @@ export async function readConfig(input: ConfigInput): Promise<LoadedConfig> {
   ];
   const winnerOf = (setting: Setting): Source | undefined =>
     (imported.has(setting.key) ? sources : ranked).find((one) => one.valueOf(setting) !== undefined);
+  const withFile = (message: string): string =>
+    files.length > 1 ? withFileOfEntry(message, winnerOf) : message;
+  refuse(crossProblems(loaded.config, input.isOffline === true).map(withFile));
   return {
-    ...checked({ ...loaded, warnings }, input.isOffline),
+    ...loaded,
+    warnings,
+    withFile,
     sources: declarationSources({ files, imports: imports?.sources ?? [], winnerOf }),
   };
 }
@@ -153,7 +160,9 @@ export function configOfSources(given: readonly Source[]): Config {
     ...profileSources(given, {}),
     valuesSource('default', memoryDefaults()),
   ]);
-  return checked(loadConfig(settingsSchema, withRelaxedSettings(sources))).config;
+  const { config } = loadConfig(settingsSchema, withRelaxedSettings(sources));
+  refuse(crossProblems(config, false));
+  return config;
 }
 
 /**
@@ -201,10 +210,8 @@ export function unknownVariables(environment: ConfigInput['environment']): reado
   return misspeltVariables(environment).map(({ name }) => name);
 }
 
-function checked(loaded: Loaded<Config>, isOffline = false): Loaded<Config> {
-  const problems = crossProblems(loaded.config, isOffline);
+function refuse(problems: readonly string[]): void {
   if (problems.length > 0) throw new ConfigError(problems);
-  return loaded;
 }
 
 interface ConfigFile extends ConfigPath, PlacedSource {

@@ -49,7 +49,7 @@ async function allFlags() {
         command,
         option,
         title: `${command.name()} ${option.flags}`,
-        give(...values: string[]): { value?: string; error?: string } {
+        give: (...values: string[]): { value?: string; error?: string } => {
           errors = '';
           try {
             command.parseOptions(values.map((value) => `${option.long}=${value}`));

@@ -38,7 +38,6 @@ export function refuseReplacedValues(command: Command): void {
 function slotOf(option: Option, text: string): { readonly key: string; readonly name: string } | undefined {
   const key = option.attributeName();
   const name = option.long ?? option.flags;
-  // eslint-disable-next-line @typescript-eslint/unbound-method -- The parser is only looked up, not called.
   const { parseArg } = option;
   const isRepeatable = parseArg === undefined ? option.variadic : accumulatingParsers.has(parseArg);
   if (!isRepeatable) return { key, name };

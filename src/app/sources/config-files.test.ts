@@ -100,6 +100,20 @@ describe('several configuration files', () => {
     await expect(read(files.toReversed())).rejects.toThrow(message);
   });
 
+  it('name the file of an entry that disagrees with another setting', async () => {
+    const files = written(
+      'triggers: [{ queue: a, url: "http://example.test/" }]',
+      '\ntriggers: [{ queue: b, function: missing }]',
+    );
+    await expect(read(files)).rejects.toThrow(`triggers[0] (${files[1]}:2) (b): there is no function`);
+  });
+
+  it('name a no-break space that turns a group into text', async () => {
+    await expect(read(written(ADMIN, 'api:\n  port:\u00a01'))).rejects.toThrow(
+      /2\.yaml:1: api .*no-break spaces/,
+    );
+  });
+
   it('refuse one that is empty', async () => {
     await expect(read(written('', ADMIN))).rejects.toThrow(/^--config: .*1\.yaml/);
   });

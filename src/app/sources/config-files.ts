@@ -1,9 +1,11 @@
 // Finds the configuration files of a command, and merges them.
 import { resolve } from 'node:path';
 import type { Environment } from '../../input/files/variables.ts';
+import { writtenEntries } from '../../ops/config/read-value.ts';
 import { chooseValue, type NamedValue } from '../../ops/config/rival-names.ts';
 import { isList, type Setting } from '../../ops/config/setting.ts';
 import { sourceWithNames, type Source } from '../../ops/config/source.ts';
+import { SETTINGS } from '../settings.ts';
 import { joinLists } from './joined-lists.ts';
 
 export interface ConfigPath {
@@ -42,4 +44,18 @@ export function mergeFiles(files: readonly Source[]): Source {
     ),
     problems: files.flatMap(({ problems }) => problems),
   };
+}
+
+/**
+ * Rewrites a message that begins with a position in a joined list, such as `triggers[7]`, so that it names the entry's file and its
+ * position there. `winnerOf` gives the source whose list is in force. The entries that imports add follow those of the files.
+ */
+export function withFileOfEntry(message: string, winnerOf: (setting: Setting) => Source | undefined): string {
+  return message.replace(/^([\w.]+)\[(\d+)\]/, (position, key: string, index: string) => {
+    const setting = SETTINGS.find((one) => one.key === key);
+    const source = setting && winnerOf(setting);
+    if (setting === undefined || source?.name !== 'file') return position;
+    const count = writtenEntries(setting, source.valueOf(setting))?.length ?? 0;
+    return Number(index) < count ? source.nameOf(setting, [Number(index)]) : position;
+  });
 }

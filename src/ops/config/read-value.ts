@@ -44,12 +44,18 @@ export function readEntries(setting: Setting, raw: unknown): Entries | undefined
     | v.GenericSchema
     | undefined;
   if (item === undefined) throw new Error(`${setting.key} is not a list`);
-  const text = asText(raw);
-  const value = text === undefined ? raw : fromText(setting, text, raw);
-  const written: unknown = takesNames(setting) && asText(value) !== undefined ? [value] : value;
-  if (!Array.isArray(written)) return undefined;
+  const written = writtenEntries(setting, raw);
+  if (written === undefined) return undefined;
   const checked = readWritten(v.array(item), written, setting.secret).value;
   return checked && { written, checked };
+}
+
+/** The unchecked entries of a list in any of its notations. Undefined if `raw` is no list. */
+export function writtenEntries(setting: Setting, raw: unknown): readonly unknown[] | undefined {
+  const text = asText(raw);
+  const value = text === undefined ? raw : fromText(setting, text, raw);
+  if (Array.isArray(value)) return value as readonly unknown[];
+  return takesNames(setting) && asText(value) !== undefined ? [value] : undefined;
 }
 
 function failure(text: string): Conformed<unknown> {

@@ -45,8 +45,13 @@ export function yamlSource(
     if (group === undefined || group === null) return;
     if (!isTable(group)) {
       const name = above.length === 0 ? 'the file' : above.join('.');
+      // YAML reads `name:` with a no-break space behind it as text, without an error.
+      const advice =
+        asText(group)?.includes(':\u00a0') === true
+          ? '. It has no-break spaces. Replace them with ordinary spaces'
+          : '';
       problems.push(
-        `${place(above)}: ${name} must hold settings, one "name: value" on each line, with a space after the colon`,
+        `${place(above)}: ${name} must hold settings, one "name: value" on each line, with a space after the colon${advice}`,
       );
       return;
     }
