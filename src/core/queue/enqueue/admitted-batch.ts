@@ -6,7 +6,8 @@ import type { OutgoingMessage } from '../../message.ts';
 import type { MessageView } from '../../message-codec.ts';
 import { isLimited } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
-import type { GroupedQueue, Queue } from '../state/grouped-queue.ts';
+import type { GroupedQueue } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import { refusesDeadLetter, Rooms } from '../limits/room.ts';
 import { Acceptance } from './acceptance.ts';
 import type { Origin } from './landing.ts';
@@ -156,6 +157,7 @@ export class AdmittedBatch {
   checksRoomIn({ settings, base }: GroupedQueue): boolean {
     const { room } = this.form;
     if (room === 'skip' || !isLimited(settings)) return false;
+    if (room === 'dead-letter-only') return settings.overflow === 'reject-dead-letter';
     return room !== 'except-routes' || !isInternalSubscriptionName(base.name);
   }
 

@@ -16,7 +16,8 @@ import type { SendOptions } from '../../send-types.ts';
 import { queueIsFull } from '../state/bounds.ts';
 import type { Channels } from '../channels.ts';
 import type { DeadLetters } from '../dead-letter/dead-letters.ts';
-import type { DedupEntry, Queue } from '../state/grouped-queue.ts';
+import type { DedupEntry } from '../state/grouped-queue.ts';
+import type { Queue } from '../state/queue.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import { mayBePatient, PatientSend } from './patient-send.ts';
 import { Acceptance } from './acceptance.ts';
@@ -241,8 +242,11 @@ export class Enqueuer {
         if (!last.groupedQueue.settings.durable && message.copyOf === undefined)
           keptBytes += message.body.length;
         if (!admitted.hasRoom(last, message, mayDrop)) {
-          this.#deadLetters.refuse(last, message);
-          throw queueIsFull(last.name);
+          if (form.room !== 'dead-letter-only') {
+            this.#deadLetters.refuse(last, message);
+            throw queueIsFull(last.name);
+          }
+          if (this.#deadLetters.divert(last, message)) throw queueIsFull(last.name);
         }
         const known = this.#core.queues.dedupIds.recall(last.groupedQueue, message.dedupId, now);
         if (known !== undefined) followsPending = true;
