@@ -214,6 +214,12 @@ export const amqpDescriptor: ConnectorDescriptor<typeof settings> = {
       'connectors.amqp.queues',
       'connectors.amqp.bindings',
     ],
+    fileKeys: ['connectors.amqp.definitionsFile'],
+    pathsOf: ({ connectors: { amqp } }) => (amqp.definitionsFile === '' ? [] : [amqp.definitionsFile]),
+    readFiles: async ({ connectors: { amqp } }, log) =>
+      amqp.definitionsFile === ''
+        ? []
+        : (await import('./declared/definitions-files.ts')).readDefinitionsFiles(amqp.definitionsFile, log),
   },
   runsOn: 'shared',
   code: {

@@ -4,7 +4,6 @@ import type { ClientConnection } from '../../transport/net/client-connection.ts'
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.ts';
 import type { CoreHooks } from '../kit/core-hooks.ts';
 import type { DeclaredResources } from '../kit/declared/declared-kinds.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
 import type { ConnectorResources } from '../kit/resources/resources.ts';
 import { ConnectorAccess } from './access/connector-access.ts';
 import { rulesOf } from './rabbitmq-versions.ts';
@@ -230,30 +229,12 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     if (this.#cluster !== undefined) await this.#cluster.takeOver(this.#shared);
     // Only a store from a cluster's backup or export has them.
     else if (broker.registry.hasKinds(TRANSIENT)) await dropTransient(broker);
+    const { config, topology } = this.#shared;
+    if (config.initialVhost !== '') await topology.vhosts.create(config.initialVhost);
   }
 
   async declared(): Promise<DeclaredResources> {
-    return (await import('./declared/declared-kinds.ts')).declaredTopology(this.#shared);
-  }
-
-  async declarations(): Promise<readonly DeclarationStep[]> {
-    const { config, topology } = this.#shared;
-    const { exchanges, queues, bindings, definitionsFile, inlineDefinitions, initialVhost } = config;
-    const vhost = {
-      place: `CONNECTORS_AMQP_INITIAL_VHOST (${initialVhost})`,
-      apply: () => topology.vhosts.create(initialVhost),
-    };
-    const imports =
-      definitionsFile !== '' || inlineDefinitions.length > 0
-        ? await (
-            await import('./management/definitions/definitions.ts')
-          ).importSteps(this.#shared, this.#local)
-        : [];
-    const resources =
-      exchanges.length + queues.length + bindings.length > 0
-        ? (await import('./declared/topology.ts')).topologySteps(this.#shared)
-        : [];
-    return [...(initialVhost === '' ? [] : [vhost]), ...imports, ...resources];
+    return (await import('./declared/declared-kinds.ts')).declaredResources(this.#shared, this.#local);
   }
 
   async restore(): Promise<void> {

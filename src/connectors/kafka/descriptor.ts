@@ -157,6 +157,11 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
       'connectors.kafka.groups',
       'connectors.kafka.subjects',
     ],
+    pathsOf: ({ connectors }) => connectors.kafka.subjects.flatMap(({ file }) => file ?? []),
+    withContents: async (lists) =>
+      lists['connectors.kafka.subjects'] === undefined
+        ? lists
+        : (await import('./declared/schema-files.ts')).withSchemaFiles(lists),
   },
   runsOn: 'every-node',
   code: {

@@ -1,9 +1,7 @@
 import { FIRST_IN_FIRST_OUT } from '../../core/ports/faults.ts';
 import type { ChannelHooks, CoreHooks } from '../kit/core-hooks.ts';
 import type { HostedProtocol, ProtocolServer, ServerContext } from '../kit/hosting/protocol.ts';
-import { declarationsIn, resourceSteps, type Declaration } from '../kit/resources/declarations.ts';
 import { Authorizer } from './access/authorizer.ts';
-import { accessDeclarations } from './access/declared.ts';
 import { Compactor } from './compaction/compactor.ts';
 import type { KafkaConfig } from './config.ts';
 import { LeaderWaits } from './network/leader-waits.ts';
@@ -24,8 +22,8 @@ import { KafkaSession } from './session/session.ts';
 import { newCounters, type Shared } from './shared.ts';
 import { InjectedFaults, TOPIC_FAULT_KINDS } from './testing/injected-faults.ts';
 import { Resets } from './testing/resets.ts';
-import { channelOf, INTERNAL_TOPICS, PREFIX, TOPIC_KIND } from './topics/names.ts';
-import { findTopic, Topics } from './topics/topics.ts';
+import { channelOf, PREFIX, TOPIC_KIND } from './topics/names.ts';
+import { Topics } from './topics/topics.ts';
 import { TransactionCoordinator } from './transactions/coordinator.ts';
 import { transactionOperations } from './transactions/operations.ts';
 import { TRANSACTION_KIND } from './transactions/transaction.ts';
@@ -70,19 +68,6 @@ export async function loadProtocol(
           )
         : (context) => new KafkaSession(context, shared, HANDLERS),
   };
-}
-
-/** Set-ups that were written for Kafka may list its internal topics, which must not prevent the start. */
-function declaredTopics({ topics }: KafkaConfig, { ownBroker, log }: ServerContext): Declaration[] {
-  return declarationsIn('connectors.kafka.topics', 'kafka-topic', topics).filter(
-    ({ definition: { name } }) => {
-      if (!INTERNAL_TOPICS.has(name) || findTopic(ownBroker.registry, name) !== undefined) return true;
-      log.warn("Skipped a declared Kafka topic, because it has the name of one of Kafka's internal topics", {
-        topic: name,
-      });
-      return false;
-    },
-  );
 }
 
 function createShared(config: KafkaConfig, context: ServerContext, coordinators: Coordinators): Shared {
@@ -150,12 +135,8 @@ function createServer(
       shared.shares.finder.start();
       partitioned?.start(traces.observe.bind(traces));
     },
-    declarations: async () => [
-      ...accessDeclarations(shared, context.log),
-      ...resourceSteps(resources, declaredTopics(config, context)),
-      ...shared.groupSettings.declarations(),
-      ...(await shared.schemaRegistry.declarations()),
-    ],
+    declared: async () =>
+      (await import('./declared/declared-kinds.ts')).declaredResources(context, shared, resources),
     shared,
     status: () => ({ counters: { ...shared.counters } }),
     async lead() {

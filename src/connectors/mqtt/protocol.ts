@@ -5,7 +5,8 @@ import { Connection } from './connection/connection.ts';
 import { TRANSLATORS, VIEW } from './messages/view.ts';
 import { createParts } from './parts.ts';
 import { TOPIC } from './resources/kinds.ts';
-import { declarationsOf, restoreDeclaredRetained, runningResources } from './resources/operations.ts';
+import { restoreDeclaredRetained } from './declared/retained-kind.ts';
+import { runningResources } from './resources/operations.ts';
 import { Services } from './services.ts';
 import type { Shared } from './shared.ts';
 import {
@@ -18,7 +19,6 @@ import {
   topicOfChannel,
 } from './topics/names.ts';
 import { Logins } from '../kit/access/logins.ts';
-import { resourceSteps } from '../kit/resources/declarations.ts';
 import { FAULT_ERRORS } from './errors.ts';
 import type { ConsumerQuery, SeenConsumer } from '../../core/ports/consumers.ts';
 import { matcherOf, parseFilter, sampleTopic } from './topics/filters.ts';
@@ -55,7 +55,8 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       routers: {},
     },
     loadResources: async () => resources,
-    declarations: () => resourceSteps(resources, declarationsOf(config)),
+    declared: async () =>
+      (await import('./declared/declared-kinds.ts')).declaredResources(services, resources),
     shared: {
       ...{ config, counters, writer, mapping, publisher, wills, subscriptions, sessions },
       traffic: parts.traffic,

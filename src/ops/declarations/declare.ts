@@ -218,7 +218,9 @@ export class Declarer {
     const isDeclaredToo = claim === IMPLIED && this.#declared.get(key)?.file === file;
     const claims = isDeclaredToo ? (old?.claims ?? []) : [...others, [file, claim] as const].sort();
     const kept =
-      claim === IMPLIED && old !== undefined && item.id === id ? old : { state: present.state, fixedFields };
+      claim === IMPLIED && old !== undefined && item.id === id
+        ? old
+        : { state: present.state, fixedFields, isTemporary: present.isTemporary || undefined };
     marks.set(key, { ...kept, kind, id, group: kinds.get(kind).group, name: present.name, claims });
     if (fixedFields !== undefined || claim === IMPLIED) return;
     this.#linking.push([item, present]);

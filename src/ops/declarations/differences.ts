@@ -62,6 +62,7 @@ function differenceOf(mark: Mark, present: Present | undefined): Difference | un
     return present && { code: 'no-longer-declared', message: `It has left ${former}, and was kept.` };
   }
   if (mark.claims.every(([, claim]) => claim === IMPLIED)) return undefined;
+  if (present === undefined && mark.isTemporary === true) return undefined;
   const code = 'not-as-declared';
   if (present === undefined) return { code, message: `It is declared in ${nameOf(files)}, but was deleted.` };
   if (mark.fixedFields !== undefined) {

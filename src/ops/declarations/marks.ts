@@ -25,6 +25,8 @@ export interface Mark {
   readonly claims: readonly (readonly [file: string, claim: string])[];
   /** Its state when it was last made as declared. */
   readonly state: Definition;
+  /** See `Present.isTemporary`. */
+  readonly isTemporary?: true | undefined;
   /** The fields in which it differs from its declaration, and which only creating it again would change. */
   readonly fixedFields?: readonly string[] | undefined;
 }

@@ -1,7 +1,7 @@
 // The second half of a run: removes the resources that have left their files, as far as no message is lost and nothing else needs them.
 import type { Present } from '../../connectors/kit/declared/declared-kinds.ts';
 import { invalidArgument } from '../../core/errors.ts';
-import { keyOf, LEFT_OVER, type Mark } from './marks.ts';
+import { IMPLIED, keyOf, LEFT_OVER, type Mark } from './marks.ts';
 import type { Dependent } from './references.ts';
 import type { Run } from './run.ts';
 import type { Leaving } from './survey.ts';
@@ -104,6 +104,22 @@ export class Remover {
     return staying.length > 0;
   }
 
+  /** Returns whether its kind keeps it. One that a file only needed then belongs to those who use it. */
+  #keepIfInUse(one: Undeclared): boolean {
+    const { kinds, marks } = this.#run.parts;
+    const { mark, file } = one;
+    const reason = kinds.get(mark.kind).declared.whyKept?.(mark.id);
+    if (reason === undefined) return false;
+    const wasDeclared = mark.claims.some(([, claim]) => claim !== IMPLIED);
+    this.#going.delete(keyOf(mark));
+    if (wasDeclared) {
+      this.#run.requireControl(one.present);
+      this.#run.waiting.push({ ...this.#stepOf(one), reason, needsPrune: false });
+    }
+    marks.set(keyOf(mark), wasDeclared ? { ...mark, claims: [[file, LEFT_OVER]] } : undefined);
+    return true;
+  }
+
   #keep(one: Undeclared, dependents: readonly Dependent[] | undefined): void {
     const run = this.#run;
     const { mark, file, present } = one;
@@ -125,7 +141,7 @@ export class Remover {
     const run = this.#run;
     const { kinds, marks, prunes } = run.parts;
     const { mark } = one;
-    if (this.#keepIfNeeded(one)) return;
+    if (this.#keepIfNeeded(one) || this.#keepIfInUse(one)) return;
     try {
       await kinds.get(mark.kind).declared.remove(run.actor, mark.id, !prunes);
     } catch (caught) {

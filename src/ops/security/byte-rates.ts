@@ -44,6 +44,10 @@ export class ByteRateTable {
     });
   }
 
+  stored(subject: RateEntry['subject']): RateEntry['rates'] {
+    return this.#stored.get(keyOf(subject))?.rates ?? {};
+  }
+
   list(): readonly RateEntry[] {
     return [...new Map([...this.#configured, ...this.#stored])].flatMap(([key, { subject }]) => {
       const rates = { send: this.#rate(key, 'send') || undefined, receive: this.#rate(key, 'receive') };

@@ -101,6 +101,10 @@ export class UserQuotas implements Quotas {
     return this.#rates.list();
   }
 
+  storedRates(subject: RateEntry['subject']): RateEntry['rates'] {
+    return this.#rates.stored(subject);
+  }
+
   changeRates(change: RateEntry, validateOnly: boolean): Promise<void> {
     return this.#rates.change(change, validateOnly);
   }

@@ -45,6 +45,10 @@ export class RuleStore implements StoredRules {
     return [...this.#byKey.values()];
   }
 
+  has(rule: StoredRule): boolean {
+    return this.#byKey.has(keyOf(rule));
+  }
+
   covers(resource: NamedResource): boolean {
     return this.#covering(resource).length > 0;
   }

@@ -111,6 +111,10 @@ export class Limits {
     );
   }
 
+  hasConnections(vhost: string): boolean {
+    return [...this.#occupants()].some((one) => one.vhost === vhost);
+  }
+
   limitsChannels(user: string): boolean {
     return this.#bound('user', user, 'max-channels') < Infinity;
   }

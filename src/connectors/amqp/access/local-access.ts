@@ -27,6 +27,8 @@ export interface UserRecord {
   readonly tags: readonly string[];
   /** Set by an upload of definitions (`open`) or a migration, and `secured` by these or a request if the broker had its own users then. See `ImportedUsers`. */
   readonly imported?: 'open' | 'migrated' | 'secured' | undefined;
+  /** A file has declared the user, and no request has replaced it since. */
+  readonly isDeclared?: true;
 }
 
 /** Regular expressions over names of queues and exchanges. */
@@ -201,8 +203,17 @@ export class LocalAccess implements Omit<
     return this.#users.get(name) ?? (this.#isConfigured(name) ? configuredUser(name) : undefined);
   }
 
+  /** Leaves out the users of the configuration. */
+  storedUser(name: string): UserRecord | undefined {
+    return this.#users.get(name);
+  }
+
   get permissions(): readonly PermissionRecord[] {
     return [...this.#rules.values()].map(({ record }) => record);
+  }
+
+  permission(user: string, vhost: string): PermissionRecord | undefined {
+    return this.#rules.get(resourceKey(user, vhost))?.record;
   }
 
   /** Users of the configuration. */

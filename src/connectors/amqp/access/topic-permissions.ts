@@ -52,6 +52,10 @@ export class TopicPermissions {
     return [...this.#rules.values()].map(({ record }) => record);
   }
 
+  get(names: Pick<TopicPermissionRecord, 'user' | 'vhost' | 'exchange'>): TopicPermissionRecord | undefined {
+    return this.#rules.get(keyOf(names))?.record;
+  }
+
   allows(
     { user, vhost, exchange }: Pick<TopicPermissionRecord, 'user' | 'vhost' | 'exchange'>,
     permission: 'write' | 'read',

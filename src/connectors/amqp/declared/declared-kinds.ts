@@ -1,47 +1,54 @@
-// The exchanges, queues and bindings that a file declares.
-import { isDeepStrictEqual } from 'node:util';
-import { collectionKind } from '../../kit/declared/collection-kinds.ts';
+// What a file can declare of AMQP: the lists of exchanges, queues and bindings, and RabbitMQ's definitions.
+import { BrokerError, invalidArgument } from '../../../core/errors.ts';
 import {
   declarationsIn,
-  FixedFields,
   listsAt,
-  type DeclaredKind,
+  type Declaration,
   type DeclaredResources,
 } from '../../kit/declared/declared-kinds.ts';
+import type { LocalAccess } from '../access/local-access.ts';
 import type { AmqpConfig } from '../config.ts';
-import { tableFromJson, tableToJson } from '../mapping/json-headers.ts';
+import { Api } from '../management/api.ts';
+import { HttpError } from '../management/http-error.ts';
 import type { AdminContext } from '../shovels/running.ts';
+import { declarationsOfDefinitions } from './definitions.ts';
+import { globalParameterKind, limitsKind, policyKind, shovelKind } from './parameter-kinds.ts';
+import { bindingKind, exchangeKind, queueKind, requireAsBuiltIn } from './topology-kinds.ts';
 import { runningResources } from './topology.ts';
+import { permissionKind, topicPermissionKind, userKind } from './user-kinds.ts';
+import { impliedVhost, vhostKind } from './vhost-kind.ts';
 
-export function declaredTopology(context: AdminContext): DeclaredResources {
+export function declaredResources(context: AdminContext, users: LocalAccess): DeclaredResources {
   const resources = runningResources(context);
-  /** AMQP has no method that changes a queue or an exchange. */
-  const unchangeable = (kind: string): DeclaredKind => {
-    const declared: DeclaredKind = collectionKind(resources, kind, {
-      async conform(_actor, id, definition) {
-        const state = declared.present(id)?.state ?? {};
-        const wanted = {
-          ...definition,
-          arguments: tableToJson(tableFromJson(definition['arguments'] as Record<string, unknown>)),
-        };
-        const differing = Object.entries(wanted).filter(
-          ([field, value]) => !isDeepStrictEqual(value, state[field]),
-        );
-        if (differing.length > 0) throw new FixedFields(differing.map(([field]) => field));
-      },
-    });
-    return declared;
-  };
+  const api = new Api(context, users, () => []);
   return {
     kinds: [
-      unchangeable('amqp-exchange'),
-      unchangeable('amqp-queue'),
-      collectionKind(resources, 'amqp-binding', { conform: async () => undefined }),
+      vhostKind(api),
+      // Policies come before queues, so that they apply from the first message.
+      policyKind(api, 'user'),
+      policyKind(api, 'operator'),
+      limitsKind(api),
+      exchangeKind(context, resources),
+      queueKind(context, resources),
+      bindingKind(context, resources),
+      // A shovel would declare its queues itself, with other arguments than the file has.
+      shovelKind(context, resources),
+      globalParameterKind(api),
+      userKind(api),
+      // A topic permission restricts what a permission allows.
+      topicPermissionKind(api),
+      permissionKind(api),
     ],
-    wanted(lists) {
+    async wanted(lists) {
       const list = listsAt<AmqpConfig>(lists, 'connectors.amqp');
-      return [
-        ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', list('exchanges')),
+      const imported: (readonly Declaration[])[] = [];
+      for (const [i, file] of list('inlineDefinitions').entries())
+        imported.push(await declarationsOfDefinitions(api, `connectors.amqp.inlineDefinitions[${i}]`, file));
+      const all = [
+        ...imported.flat(),
+        ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', list('exchanges')).filter(
+          (one) => !requireAsBuiltIn(context, one),
+        ),
         ...declarationsIn('connectors.amqp.queues', 'amqp-queue', list('queues')),
         ...declarationsIn(
           'connectors.amqp.bindings',
@@ -50,7 +57,21 @@ export function declaredTopology(context: AdminContext): DeclaredResources {
           (one) => `${one.source} to ${one.destination}`,
         ),
       ];
+      return [...all, ...impliedVhosts(all)];
     },
-    brokerErrorOf: resources.brokerErrorOf,
+    brokerErrorOf(caught) {
+      if (caught instanceof HttpError || caught instanceof RangeError || caught instanceof SyntaxError)
+        return invalidArgument(caught.message.trim().replaceAll(/\n+/g, ': '));
+      return resources.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
+    },
   };
+}
+
+function impliedVhosts(declarations: readonly Declaration[]): readonly Declaration[] {
+  const places = new Map<string, string>();
+  for (const { place, definition } of declarations)
+    if (typeof definition['vhost'] === 'string') places.getOrInsert(definition['vhost'], place);
+  for (const { kind, definition } of declarations)
+    if (kind === 'amqp-vhost') places.delete(String(definition['name']));
+  return Array.from(places, ([name, place]) => ({ place, ...impliedVhost(name) }));
 }

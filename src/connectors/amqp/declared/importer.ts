@@ -3,7 +3,7 @@ import { ContentError } from '../../../input/files/problem.ts';
 import type { ImportedFile, Importer } from '../../kit/importer.ts';
 import { isTable, readShape, type Table } from '../../../input/schemas/read.ts';
 import { readDefinitions } from '../management/definitions/definitions-file.ts';
-import { isPluginType } from '../management/definitions/definitions-import.ts';
+import { isPluginType } from '../management/definitions/supported-entries.ts';
 import { HttpError } from '../management/http-error.ts';
 import { isKnownComponent } from '../management/routes/parameters.ts';
 import { importedPolicy } from '../management/routes/policies.ts';

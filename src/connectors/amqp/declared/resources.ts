@@ -168,9 +168,9 @@ function findQueue(vhosts: readonly Vhost[], channel: ChannelName): Resource | u
   return undefined;
 }
 
-function deadLetterTargetOf({
+export function deadLetterTargetOf({
   effective,
-}: Queue): { readonly kind: string; readonly name: string } | undefined {
+}: Pick<Queue, 'effective'>): { readonly kind: string; readonly name: string } | undefined {
   const exchange = effective.get('x-dead-letter-exchange');
   if (exchange === undefined) return undefined;
   const name = String(fieldToJson(exchange));
@@ -228,21 +228,22 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Bind
     destination: { kind: destinationType, name: destination },
   } = one;
   const channel = mapping.ruleChannel(vhost, source);
+  const filter =
+    one.arguments.size === 0
+      ? routingKey
+      : `${routingKey} ${JSON.stringify(tableToJson(one.arguments))}`.trim();
   const routing = (): ResourceRouting => ({
     links: [
       ...linkTo('source', 'amqp-exchange', resourceKey(vhost, source)),
       ...linkTo('target', `amqp-${destinationType}`, resourceKey(vhost, destination)),
     ],
-    filter:
-      one.arguments.size === 0
-        ? routingKey
-        : `${routingKey} ${JSON.stringify(tableToJson(one.arguments))}`.trim(),
+    filter,
   });
   return {
     kind: 'amqp-binding',
     id: bindingKey(vhost, one),
     type: 'AMQP binding',
-    name: `${source} to ${destination}`,
+    name: `${source} to ${destination}${filter === '' ? '' : ` with ${filter}`}`,
     channel,
     role: 'route',
     usesLog: false,

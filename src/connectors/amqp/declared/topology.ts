@@ -2,8 +2,6 @@ import * as v from 'valibot';
 import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError, type ErrorKind } from '../../../core/errors.ts';
 import { attributeTags, formatBytes, NO_BODY } from '../../kit/portable/message.ts';
-import type { DeclarationStep } from '../../kit/declaration-steps.ts';
-import { declarationsIn, resourceSteps } from '../../kit/resources/declarations.ts';
 import {
   publishEach,
   rejectGroups,
@@ -42,7 +40,7 @@ import { encodeRoute } from '../mapping/message-origin.ts';
 import { encodeProperties, type Properties } from '../wire/properties.ts';
 import { NO_HOST } from '../../../core/access/resource.ts';
 
-type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
+export type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpConfig[List][number];
 
 const COMMON = { ticket: 0, nowait: true } as const;
 /** Longest name or routing key that a frame can carry. */
@@ -55,21 +53,6 @@ const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
   506: 'unavailable',
   541: 'internal',
 };
-
-/** The steps that declare what the configuration lists. As for a client, a resource that exists with other settings is an error. */
-export function topologySteps(context: AdminContext): readonly DeclarationStep[] {
-  const { exchanges, queues, bindings } = context.config;
-  return resourceSteps(runningResources(context), [
-    ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', exchanges),
-    ...declarationsIn('connectors.amqp.queues', 'amqp-queue', queues),
-    ...declarationsIn(
-      'connectors.amqp.bindings',
-      'amqp-binding',
-      bindings,
-      (one) => `${one.source} to ${one.destination}`,
-    ),
-  ]);
-}
 
 /** The resources of the running connector. AMQP has no method that changes one, so there are no updates. */
 export function runningResources(
@@ -239,7 +222,7 @@ function checked(
 }
 
 /** An actor is a client of the broker and no RabbitMQ user, so only the broker's access rules apply to it. */
-async function clientOf(
+export async function clientOf(
   context: AdminContext,
   { client, senderId }: Actor,
   name: string,
@@ -280,7 +263,7 @@ function vhostOf(resource: Resource): string {
   return String(resource.describe().definition['vhost']);
 }
 
-function tableOf(json: Record<string, unknown>): FieldTable {
+export function tableOf(json: Record<string, unknown>): FieldTable {
   try {
     return tableFromJson(json);
   } catch (error) {

@@ -16,11 +16,11 @@ export interface VhostMetadata extends Omit<VhostRecord, 'name'> {
   readonly isProtectedFromDeletion?: boolean;
 }
 
-/** The user who makes a change. `password` is undefined for the import at start and for a migration. */
+/** The user who makes a change. `password` is undefined for a migration. */
 export interface Caller {
   readonly identity: Identity;
   readonly password: string | undefined;
-  readonly via?: 'configuration' | 'migration';
+  readonly via?: 'migration';
 }
 
 const EVERYTHING = { configure: '.*', write: '.*', read: '.*' };

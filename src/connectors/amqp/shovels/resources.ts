@@ -112,11 +112,11 @@ function linksOf(
   return linkTo(relation, queue === undefined ? 'amqp-exchange' : 'amqp-queue', id);
 }
 
-function isAdministrator(client: Client): boolean {
+export function isAdministrator(client: Pick<Client, 'may'>): boolean {
   return ACCESSES.every((access) => client.may({ kind: 'queue', access, channel: ALL_OF_AMQP }));
 }
 
-function requireAdministrator({ client }: Actor): void {
+export function requireAdministrator({ client }: Pick<Actor, 'client'>): void {
   for (const access of ACCESSES) client.require('queue', access, ALL_OF_AMQP);
 }
 

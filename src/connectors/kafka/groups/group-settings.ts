@@ -3,7 +3,6 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Broker } from '../../../core/broker-api.ts';
 import { retryOnConflict } from '../../../core/registry/conflicts.ts';
 import type { Change, RegistryView } from '../../../core/registry/types.ts';
-import type { DeclarationStep } from '../../kit/declaration-steps.ts';
 import type { KafkaConfig } from '../config.ts';
 import { topicNameProblem } from '../topics/names.ts';
 import {
@@ -148,18 +147,6 @@ export class GroupSettings implements SettingSources {
       const isEmpty = Object.keys(value).length === 0;
       const change: Change = isEmpty ? { do: 'remove', ...entry } : { do: 'put', ...entry, value };
       if (!validateOnly) await this.#broker.change([change, ...owners]);
-    });
-  }
-
-  /** The settings in the configuration file. An empty value returns a setting to its default. */
-  declarations(): readonly DeclarationStep[] {
-    return this.config.groups.map(({ name, configs }, i) => {
-      const edit = (old: TopicConfigs): TopicConfigs =>
-        Object.fromEntries(Object.entries({ ...old, ...configs }).filter(([, value]) => value !== ''));
-      return {
-        place: `connectors.kafka.groups[${i}] (${name})`,
-        apply: () => this.update(name, edit, deadLetterChoiceOf(configs, undefined)),
-      };
     });
   }
 

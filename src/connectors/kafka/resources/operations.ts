@@ -1,4 +1,3 @@
-import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import {
@@ -38,8 +37,7 @@ export function runningResources(
     async update({ client }, name, { partitions, configs }) {
       requireRight({ client, rights: KAFKA_RIGHTS.AlterConfigs }, 'topic', name);
       await topics.update(client.broker ?? own, name, (topic) => ({
-        // A declared topic to which clients have added partitions must not prevent the next start.
-        partitions: isIdentified(client) ? partitions : Math.max(partitions ?? 0, topic.partitions),
+        partitions,
         configs: withoutEmpty({ ...topic.configs, ...configs }, configs ?? {}),
       }));
     },
@@ -79,6 +77,6 @@ export function runningResources(
 }
 
 /** In a definition, an empty value returns a setting to its default. */
-function withoutEmpty(configs: TopicConfigs, given = configs): TopicConfigs {
+export function withoutEmpty(configs: TopicConfigs, given = configs): TopicConfigs {
   return Object.fromEntries(Object.entries(configs).filter(([name]) => given[name] !== ''));
 }

@@ -1,6 +1,5 @@
 import { ON_CONTROLLER } from '../../../core/ports/placement.ts';
 import type { MetricFamily } from '../../kit/connector.ts';
-import type { DeclarationStep } from '../../kit/declaration-steps.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import type { KafkaConfig } from '../config.ts';
 import { SCHEMA_KIND, VERSION_KIND } from './store/records.ts';
@@ -18,18 +17,12 @@ export class RegistryService {
     this.#context = context;
   }
 
-  async openStore(): Promise<SchemaStore> {
+  /** With `isUse` false, the metrics do not begin. */
+  async openStore({ isUse = true } = {}): Promise<SchemaStore> {
     const { ownBroker, placement, strict } = this.#context;
     const { SchemaStore } = await import('./store/schema-store.ts');
-    this.#isUsed = true;
+    this.#isUsed ||= isUse;
     return new SchemaStore(ownBroker, this.#config.maxSchemas, () => placement.current(), strict);
-  }
-
-  async declarations(): Promise<readonly DeclarationStep[]> {
-    const { subjects } = this.#config;
-    if (subjects.length === 0) return [];
-    const { subjectSteps } = await import('./declared.ts');
-    return subjectSteps(await this.openStore(), subjects, this.#context.log);
   }
 
   /** In a cluster, only the controller's leader reports the gauges, so that a sum over the nodes is right. */

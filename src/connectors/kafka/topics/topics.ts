@@ -20,6 +20,8 @@ export interface TopicRecord {
   readonly id: string;
   readonly partitions: number;
   readonly configs: TopicConfigs;
+  /** The number that a file has last declared. Clients may have added more. */
+  readonly declaredPartitions?: number;
 }
 
 export interface Topic extends TopicRecord {
@@ -140,6 +142,8 @@ interface TopicChanges {
   readonly partitions?: number | undefined;
   /** All the settings that the topic overrides. */
   readonly configs?: TopicConfigs | undefined;
+  /** Absent: it stays as it is. */
+  readonly declaredPartitions?: number | undefined;
 }
 
 interface NewTopic extends TopicChanges {
@@ -198,7 +202,13 @@ export class Topics {
       return validateOnly === true ? topic : this.#replaceLeftover(broker, leftover, topic);
     }
     this.leftovers.delete(name);
-    const value: TopicRecord = { id: this.#newId(), partitions, configs };
+    const { declaredPartitions } = wanted;
+    const value: TopicRecord = {
+      id: this.#newId(),
+      partitions,
+      configs,
+      ...(declaredPartitions !== undefined && { declaredPartitions }),
+    };
     let release: (() => void) | undefined;
     try {
       requireNotInternal(name);
@@ -234,7 +244,7 @@ export class Topics {
       const entry = this.#ownBroker.registry.get<TopicRecord>(TOPIC_KIND, name);
       if (entry === undefined) throw unknownTopic(name);
       const { value: old, version: expected } = entry;
-      const { partitions = old.partitions, configs } = changesOf({ name, ...old });
+      const { partitions = old.partitions, configs, declaredPartitions } = changesOf({ name, ...old });
       if (partitions < old.partitions)
         throw new KafkaError(
           ErrorCode.INVALID_PARTITIONS,
@@ -243,6 +253,7 @@ export class Topics {
       requirePartitionCount(name, partitions);
       const value = {
         ...old,
+        ...(declaredPartitions !== undefined && { declaredPartitions }),
         partitions,
         configs: configs ? checkedConfigs(Object.entries(configs)) : old.configs,
       };

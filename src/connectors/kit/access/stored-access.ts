@@ -29,6 +29,7 @@ export interface StoredRules {
   /** Rises with every change. */
   readonly version: number;
   list(): readonly StoredRule[];
+  has(rule: StoredRule): boolean;
   /** Whether any user has a rule for the resource. */
   covers(resource: NamedResource): boolean;
   matching(user: string, origin: Origin, resource: NamedResource): readonly StoredRule[];

@@ -47,6 +47,8 @@ export interface DeclaredKind<D extends Definition = Definition> {
   conform(actor: Actor, id: string, definition: D): Promise<unknown>;
   /** With `ifEmpty`, it rejects with `precondition` and changes nothing if a message in any state would be lost, even one that has just arrived. */
   remove(actor: Actor, id: string, ifEmpty: boolean): Promise<unknown>;
+  /** Says why the resource cannot be removed now, even with `--prune`: `it has queues`. It is asked just before `remove`. */
+  whyKept?(id: string): string | undefined;
   /** For a kind whose resources exclude or continue each other: the kind as it creates and changes them while all of this is applied. */
   during?(edit: { readonly wanted: readonly D[]; readonly leaving: readonly string[] }): DeclaredKind<D>;
 }
@@ -64,6 +66,8 @@ export interface Present {
   readonly links: readonly ResourceLink[];
   /** Senders address it, and it keeps their messages, as a queue does. It is removed only on request, even while it is empty. */
   readonly isStore: boolean;
+  /** It ends by use or with time, as an auto-delete queue does. That is not reported, and the next run creates it again. */
+  readonly isTemporary?: boolean;
   /** The channels whose messages its removal deletes. They need not exist. */
   readonly queues: readonly ChannelName[];
   readonly logs: readonly ChannelName[];

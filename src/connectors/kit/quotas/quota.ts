@@ -55,6 +55,8 @@ export interface Quotas {
   of(user: string, application?: string, direction?: Direction): Quota | undefined;
   /** The configured and the stored limits on bytes. */
   byteRates(): readonly RateEntry[];
+  /** Leaves out the configured ones. */
+  storedRates(subject: QuotaSubject): ByteRates;
   /** Stores the given rates, and removes those that are undefined. Rejects for a configured one, and above one. The caller checks the right, and audits. */
   changeRates(change: RateEntry, validateOnly: boolean): Promise<void>;
 }

@@ -16,7 +16,7 @@ import {
   SHARE_PREFIX,
 } from '../topics/names.ts';
 
-/** Tells, before the connector runs, whether a topic will have subscribers once it has restored and declared its resources. */
+/** Tells, before the connector runs, whether a topic will have subscribers once it has restored its resources. */
 export function storedSubscribers(config: MqttConfig, registry: RegistryView): (topic: string) => boolean {
   let tree: FilterTree<undefined, undefined> | undefined;
   registry.watch(QUEUE_KIND, () => (tree = undefined));
@@ -35,12 +35,10 @@ function lastingFilters(config: MqttConfig, registry: RegistryView): string[] {
   const sessions = recordsWith<SessionRecord>(registry, SESSION_PREFIX).map(([, record]) => record);
   const shares = recordsWith<ShareRecord>(registry, SHARE_PREFIX).map(([, record]) => record);
   const routes = recordsWith<{ readonly filter: string }>(registry, INTERNAL_SUBSCRIPTION_PREFIX);
-  const subscribed = [...sessions.filter(({ isDurable }) => isDurable), ...config.sessions]
-    .flatMap(({ subscriptions = [] }) => subscriptions.map(({ filter }) => parseFilter(filter).filter))
+  const subscribed = sessions
+    .filter(({ isDurable }) => isDurable)
+    .flatMap(({ subscriptions }) => subscriptions.map(({ filter }) => parseFilter(filter).filter))
     .filter((filter) => config.mapping !== 'kubemq' || isOrdinary(filter, config));
-  const kept = [
-    ...shares.filter(({ isKept, isEnded }) => isKept === true && isEnded !== true),
-    ...config.sharedSubscriptions,
-  ];
+  const kept = shares.filter(({ isKept, isEnded }) => isKept === true && isEnded !== true);
   return [...subscribed, ...kept.map(({ filter }) => filter), ...routes.map(([, { filter }]) => filter)];
 }

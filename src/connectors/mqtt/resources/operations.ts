@@ -2,7 +2,6 @@ import { isIdentified } from '../../../core/access/authority.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { nameOf } from '../../../core/access/principal.ts';
 import { textAttributes, type PropertyName } from '../../kit/portable/message.ts';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
   type Actor,
@@ -13,17 +12,16 @@ import {
   retainedDefinition,
   sessionDefinition,
   shareDefinition,
-  type MqttConfig,
   type RetainedDefinition,
   type SessionDefinition,
   type ShareDefinition,
 } from '../config.ts';
 import { refuseProblem } from '../errors.ts';
 import { NO_IDS, type Message, ORIGIN_PROTOCOL } from '../messages/message.ts';
-import { pack } from '../messages/packed.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import { readPortable, isTopic } from '../messages/portable.ts';
 import type { Services } from '../services.ts';
+import type { MqttSession } from '../sessions/session.ts';
 import { requireUsableFilter } from '../topics/usable-filter.ts';
 import { parseFilter, sharedFilter, textProblem } from '../topics/filters.ts';
 import { sessionChannel, shareChannel, topicOfChannel, STATE_CHANNEL } from '../topics/names.ts';
@@ -70,31 +68,7 @@ export function runningResources(services: Services): ConnectorResources {
   });
 }
 
-export function declarationsOf({
-  sessions,
-  sharedSubscriptions,
-  retained,
-}: MqttConfig): readonly Declaration[] {
-  return [
-    ...declarationsIn('connectors.mqtt.sharedSubscriptions', SHARE, sharedSubscriptions),
-    ...declarationsIn('connectors.mqtt.sessions', SESSION, sessions),
-    ...declarationsIn('connectors.mqtt.retained', RETAINED, retained).map((one) => ({
-      ...one,
-      onlyIfMissing: true,
-    })),
-  ];
-}
-
-/** A reset ends by emptying every queue, so these stay in memory until the next start declares them again. */
-export function restoreDeclaredRetained(services: Services): void {
-  const { config, retained, context } = services.parts;
-  for (const definition of config.retained) {
-    const note = { clientId: 'configuration', id: undefined, at: context.clock.now() };
-    retained.set(definition.name, pack(retainedMessageOf(services, definition), note));
-  }
-}
-
-function retainedMessageOf(services: Services, definition: RetainedDefinition): Message {
+export function retainedMessageOf(services: Services, definition: RetainedDefinition): Message {
   const { name, payload, payloadBase64, qos = 1, contentType, userProperties = {} } = definition;
   if ((payload === undefined) === (payloadBase64 === undefined))
     throw new BrokerError('invalid-argument', 'A retained message needs either payload or payloadBase64.');
@@ -148,62 +122,73 @@ function retainedOperations(
 }
 
 /** Without access rules, no user's name limits what a resource collects. */
-function creatorOf({ client }: Actor, { parts }: Services): string | undefined {
+export function creatorOf({ client }: Actor, { parts }: Services): string | undefined {
   return parts.context.clients.hasRules ? client.principal : undefined;
 }
 
+/** Throws unless the actor may give the session these subscriptions. */
+export function checkSession(
+  { subscriptions, mapping }: Services,
+  { client }: Actor,
+  { name, subscriptions: given = [] }: SessionDefinition,
+): void {
+  refuseProblem(
+    'client id',
+    name,
+    textProblem(name, () => undefined),
+  );
+  requireNeeds(client, toManage, sessionChannel(name));
+  for (const { filter } of given) {
+    requireUsableFilter(filter);
+    if (mapping?.owns(filter) === true)
+      refuseProblem(
+        'topic filter',
+        filter,
+        "belongs to KubeMQ's mapping, so only a client can subscribe to it",
+      );
+    if (isIdentified(client)) subscriptions.requireAccess(client, filter);
+  }
+}
+
+/** Adds subscriptions, or changes their QoS. */
+export async function subscribe(
+  { subscriptions }: Services,
+  session: MqttSession,
+  given: NonNullable<SessionDefinition['subscriptions']>,
+): Promise<void> {
+  const wanted = given.map(({ filter, qos = 1 }) => ({
+    ...(session.subscriptions?.get(filter) ?? {
+      subscriber: session,
+      filter,
+      noLocal: false,
+      retainAsPublished: false,
+      subscriptionIds: NO_IDS,
+    }),
+    qos: qos as Qos,
+  }));
+  const errors = await subscriptions.add(session, wanted);
+  for (const one of wanted) subscriptions.activate(session, one);
+  for (const error of errors.values()) throw error;
+  await subscriptions.deliver(session, wanted);
+}
+
 function sessionOperations(services: Services): ResourceOperations<SessionDefinition> {
-  const { sessions, subscriptions, mapping } = services;
-  const set = async (
-    actor: Actor,
-    { name, subscriptions: given, expirySeconds, user }: SessionDefinition,
-  ): Promise<void> => {
-    const { client } = actor;
-    refuseProblem(
-      'client id',
-      name,
-      textProblem(name, () => undefined),
-    );
-    requireNeeds(client, toManage, sessionChannel(name));
-    for (const { filter } of given ?? []) {
-      requireUsableFilter(filter);
-      if (mapping?.owns(filter) === true)
-        refuseProblem(
-          'topic filter',
-          filter,
-          "belongs to KubeMQ's mapping, so only a client can subscribe to it",
-        );
-      if (isIdentified(client)) subscriptions.requireAccess(client, filter);
-    }
+  const { sessions, subscriptions } = services;
+  const set = async (actor: Actor, definition: SessionDefinition): Promise<void> => {
+    const { name, subscriptions: given, expirySeconds, user } = definition;
+    checkSession(services, actor, definition);
     const session = await sessions.declare(name, {
       user: user && nameOf(user),
       expirySeconds,
       createdBy: creatorOf(actor, services),
     });
     if (given === undefined) return;
-    const wanted = given.map(({ filter, qos = 1 }) => ({
-      ...(session.subscriptions?.get(filter) ?? {
-        subscriber: session,
-        filter,
-        noLocal: false,
-        retainAsPublished: false,
-        subscriptionIds: NO_IDS,
-      }),
-      qos: qos as Qos,
-    }));
-    // The configuration only adds, because the client may have subscribed to more.
-    const others = session
-      .listSubscriptions()
-      .filter(({ filter }) => !given.some((one) => one.filter === filter));
-    if (isIdentified(client))
-      await subscriptions.remove(
-        session,
-        others.map(({ filter }) => filter),
-      );
-    const errors = await subscriptions.add(session, wanted);
-    for (const one of wanted) subscriptions.activate(session, one);
-    for (const error of errors.values()) throw error;
-    await subscriptions.deliver(session, wanted);
+    const filters = session.listSubscriptions().map(({ filter }) => filter);
+    await subscriptions.remove(
+      session,
+      filters.filter((filter) => !given.some((one) => one.filter === filter)),
+    );
+    await subscribe(services, session, given);
   };
   return {
     schema: sessionDefinition,

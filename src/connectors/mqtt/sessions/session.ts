@@ -1,3 +1,4 @@
+import type { SessionDefinition } from '../config.ts';
 import type { Timer } from '../../../base/clock.ts';
 import { nameOf } from '../../../core/access/principal.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
@@ -28,6 +29,8 @@ export interface SessionRecord {
   /** The sequence that has the packet identifier 1. */
   readonly firstSequence: number;
   readonly subscriptions: readonly StoredSubscription[];
+  /** What a file has declared of it. Its client may have changed the expiry and added subscriptions since. */
+  readonly declared?: SessionDefinition | undefined;
   /** It is not written again when a message is settled, so it may name some that are gone. */
   readonly claims?: readonly (StoredSubscription & { readonly sequences: readonly number[] })[] | undefined;
 }
@@ -52,6 +55,7 @@ export class MqttSession implements Subscriber {
   userGeneration = 0;
   createdBy: string | undefined;
   disconnectedAt: number | undefined;
+  declared: SessionDefinition | undefined;
   firstSequence = 1;
   /** A session that ends with its connection gets a queue with its first subscription that needs one. */
   hasQueue: boolean;
@@ -107,6 +111,7 @@ export class MqttSession implements Subscriber {
       disconnectedAt,
       firstSequence,
       subscriptions: this.listSubscriptions().map(toStored),
+      declared: this.declared,
       claims: claims.length === 0 ? undefined : claims,
     };
   }

@@ -117,7 +117,10 @@ export class Sessions {
   /** Creates a session without a client, or changes one. The caller adds the subscriptions. */
   declare(
     clientId: string,
-    given: Pick<SessionRecord, 'user' | 'createdBy'> & { readonly expirySeconds?: number | undefined },
+    given: Pick<SessionRecord, 'user' | 'createdBy'> & {
+      readonly expirySeconds?: number | undefined;
+      readonly dropsUser?: boolean;
+    },
   ): Promise<MqttSession> {
     const channel = sessionChannel(clientId);
     const { queues, context } = this.#parts;
@@ -134,6 +137,10 @@ export class Sessions {
         known = undefined;
       }
       const session = known ?? (await this.#create(clientId, true));
+      // A new expiry runs from now, and not from a disconnection that had none.
+      if (session.expirySeconds === NEVER && session.will === undefined) session.disconnectedAt = undefined;
+      if (given.dropsUser === true && session.link === undefined)
+        Object.assign(session, { user: undefined, userGeneration: 0 });
       session.expirySeconds = given.expirySeconds ?? known?.expirySeconds ?? NEVER;
       // Naming the same user again keeps the groups of its last login.
       if (given.user !== undefined && given.user !== nameOf(session.user ?? '')) session.user = given.user;
@@ -157,6 +164,7 @@ export class Sessions {
     const { expirySeconds, user, createdBy, disconnectedAt, firstSequence } = record;
     Object.assign(session, { expirySeconds, user, createdBy, disconnectedAt, firstSequence, hasQueue: true });
     session.userGeneration = record.userGeneration ?? 0;
+    session.declared = record.declared;
     const subscriptions = record.subscriptions.map((options) => ({ ...options, subscriber: session }));
     session.subscriptions = new Map(subscriptions.map((one) => [one.filter, one]));
     this.#sessions.set(session.clientId, session);

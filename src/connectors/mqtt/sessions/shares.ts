@@ -200,6 +200,14 @@ export class Shares {
     await this.#end(share);
   }
 
+  /** Gives it no copies until the returned function is called. */
+  pause(share: Share): () => void {
+    this.#parts.tree.delete(share.record.filter, share);
+    return () => {
+      if (this.#shares.get(share.channel) === share) this.#activate(share);
+    };
+  }
+
   #endIfUnused(share: Share): void {
     if (share.members.size > 0 || share.record.isKept === true) return;
     this.#end(share).catch((error: unknown) => this.#warn(error));

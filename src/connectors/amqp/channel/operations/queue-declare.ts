@@ -162,7 +162,7 @@ function checkDeprecated({ config, strict }: ChannelHost, channel: string, args:
 }
 
 /** With the default setting, `classic`, no `x-queue-type` is added to the arguments. */
-function typeOfSetting({ defaultQueueType }: AmqpConfig): QueueType | undefined {
+export function typeOfSetting({ defaultQueueType }: AmqpConfig): QueueType | undefined {
   return defaultQueueType === 'classic' ? undefined : defaultQueueType;
 }
 

@@ -8,25 +8,27 @@ import { fieldTable, flagOr, read, textOr } from '../json-input.ts';
 const COMMON = { ticket: 0, nowait: true };
 const LIFETIME = { durable: flagOr(true), auto_delete: flagOr(false), arguments: fieldTable };
 
-export function declareQueue(client: InProcessClient, queue: string, values: Table): Promise<void> {
+export function queueFields(values: Table) {
   const { auto_delete: autoDelete, ...rest } = read(values, LIFETIME);
-  return client.call('queue.declare', {
-    ...COMMON,
-    ...rest,
-    queue,
-    autoDelete,
-    passive: false,
-    exclusive: false,
-  });
+  return { ...rest, autoDelete };
+}
+
+export function exchangeFields(values: Table) {
+  return { ...read(values, { type: textOr('direct'), internal: flagOr(false) }), ...queueFields(values) };
+}
+
+export function bindingFields(values: Table): Pick<Binding, 'routingKey' | 'arguments'> {
+  const given = read(values, { routing_key: textOr(''), arguments: fieldTable });
+  return { routingKey: given.routing_key, arguments: given.arguments };
+}
+
+export function declareQueue(client: InProcessClient, queue: string, values: Table): Promise<void> {
+  const args = { ...COMMON, ...queueFields(values), queue, passive: false, exclusive: false };
+  return client.call('queue.declare', args);
 }
 
 export function declareExchange(client: InProcessClient, exchange: string, values: Table): Promise<void> {
-  const { auto_delete: autoDelete, ...rest } = read(values, {
-    type: textOr('direct'),
-    internal: flagOr(false),
-    ...LIFETIME,
-  });
-  return client.call('exchange.declare', { ...COMMON, ...rest, exchange, autoDelete, passive: false });
+  return client.call('exchange.declare', { ...COMMON, ...exchangeFields(values), exchange, passive: false });
 }
 
 /** Returns the key and the arguments of the binding. */
@@ -35,8 +37,7 @@ export async function declareBinding(
   { source, destination: { kind, name } }: Pick<Binding, 'source' | 'destination'>,
   values: Table,
 ): Promise<Pick<Binding, 'routingKey' | 'arguments'>> {
-  const given = read(values, { routing_key: textOr(''), arguments: fieldTable });
-  const args = { ...COMMON, routingKey: given.routing_key, arguments: given.arguments };
+  const args = { ...COMMON, ...bindingFields(values) };
   if (kind === 'queue') await client.call('queue.bind', { ...args, queue: name, exchange: source });
   else await client.call('exchange.bind', { ...args, destination: name, source });
   return args;

@@ -1,14 +1,8 @@
-import { readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
 import { stringifyExactJson } from '../../../../base/exact-json.ts';
-import type { Log } from '../../../../base/log.ts';
 import type { Table } from '../../../../input/schemas/read.ts';
-import type { DeclarationStep } from '../../../kit/declaration-steps.ts';
-import { FREE_ACCESS } from '../../access/access-policy.ts';
-import type { LocalAccess } from '../../access/local-access.ts';
 import { tableToExactJson } from '../../mapping/json-headers.ts';
 import type { Vhost } from '../../topology/vhost.ts';
-import { Api } from '../api.ts';
+import type { Api } from '../api.ts';
 import { readDefinitions, uploadedFile } from './definitions-file.ts';
 import { importDefinitions } from './definitions-import.ts';
 import { globalParameters, parametersOf } from '../routes/parameters.ts';
@@ -17,8 +11,6 @@ import { type ApiAnswer, type ApiCall, type Route, adminRoute } from '../routes/
 import { aboutJson } from '../routes/vhosts.ts';
 import type { Json } from '../../model/clients.ts';
 import type { Skipped } from './entries.ts';
-import type { AdminContext } from '../../shovels/running.ts';
-import { NO_HOST } from '../../../../core/access/resource.ts';
 
 /** Proxies and clients limit the size of headers. */
 const SKIPPED_HEADER_CHARS_MAX = 3000;
@@ -40,52 +32,11 @@ export function definitionRoutes(api: Api): readonly Route[] {
   ];
 }
 
-/** The steps that import the definitions files and the inline definitions of the configuration, without permission checks. */
-export async function importSteps(
-  context: AdminContext,
-  users: LocalAccess,
-): Promise<readonly DeclarationStep[]> {
-  const { definitionsFile: path, inlineDefinitions } = context.config;
-  const api = new Api({ ...context, access: FREE_ACCESS }, users, () => []);
-  const caller = {
-    identity: { user: '', principal: '', tags: ['administrator'], origin: NO_HOST },
-    password: undefined,
-    via: 'configuration',
-  } as const;
-  const load = async (bytes: Buffer): Promise<unknown> =>
-    importDefinitions(api, caller, parseFile(api, bytes));
-  return [
-    ...(path === '' ? [] : await filesAt(path, context.log)).map((file) => ({
-      place: `CONNECTORS_AMQP_DEFINITIONS_FILE (${file})`,
-      file,
-      apply: async () => load(await readFile(file)),
-    })),
-    ...inlineDefinitions.map((definitions, index) => ({
-      place: `connectors.amqp.inlineDefinitions[${index}]`,
-      apply: () => load(encodeJson(definitions)),
-    })),
-  ];
-}
-
-/** The JSON files of a folder by name, or the path itself. Hidden entries are skipped, because a Kubernetes volume has copies in them. */
-async function filesAt(path: string, log: Log): Promise<readonly string[]> {
-  const entries = await readdir(path).catch(() => undefined);
-  if (entries === undefined) return [path];
-  const names = entries.filter((name) => !name.startsWith('.')).sort();
-  const files = names.filter((name) => /\.json$/i.test(name));
-  const others = names.filter((name) => !files.includes(name));
-  if (files.length === 0)
-    log.warn(`No RabbitMQ definitions are loaded, because the folder ${path} has no .json file`);
-  else if (others.length > 0)
-    log.warn(`Only the .json files in ${path} are loaded as RabbitMQ definitions, not ${others.join(', ')}`);
-  return files.map((name) => join(path, name));
-}
-
-function encodeJson(definitions: object): Buffer {
+export function encodeJson(definitions: object): Buffer {
   return Buffer.from(stringifyExactJson(definitions));
 }
 
-function parseFile(api: Api, file: Buffer): Table {
+export function parseFile(api: Api, file: Buffer): Table {
   const { values, warnings } = readDefinitions(file);
   if (warnings.length > 0)
     api.context.log.warn('RabbitMQ definitions have keys that look misspelt', { warnings });

@@ -12,9 +12,8 @@ import { entriesOf, readText, type ImportStep, type Skipped } from './entries.ts
 
 type Skip = (kind: Skipped['kind'], item: Table, name: string, reason: string) => void;
 
-const DORMANT =
-  'with authentication, a user in the configured definitions cannot log in. Upload them to the management API, or use `polymq users add`';
-const GRANTEE = { user: text, vhost: text };
+export const UNRESTRICTED = 'a user of CONNECTORS_AMQP_USERS may do everything';
+export const GRANTEE = { user: text, vhost: text };
 
 /** Imports the users of a definitions file and their permissions. What would have no effect is reported. */
 export class UsersImport {
@@ -44,7 +43,6 @@ export class UsersImport {
   /** A stored user who cannot log in to this broker must not pass its permissions on to the imported one. */
   async #prepare(name: string): Promise<void> {
     this.#names.add(name);
-    if (this.#caller.via === 'configuration') return;
     if (isDormant(this.#api, name) && this.#obstacle(name) === undefined)
       await this.#api.users.removeUser(name);
   }
@@ -59,7 +57,7 @@ export class UsersImport {
     const record = read(item, { ...GRANTEE, ...TOPIC_PATTERNS });
     if (!this.#accepts('topic-permission', item, record.user)) return;
     if (users.configured.includes(record.user))
-      this.#skip('topic-permission', item, record.user, 'a user of CONNECTORS_AMQP_USERS may do everything');
+      this.#skip('topic-permission', item, record.user, UNRESTRICTED);
     await users.topics.put(record);
   }
 
@@ -68,32 +66,22 @@ export class UsersImport {
     // The caller keeps access if nobody in the file could manage users.
     if (isFirst && !context.access.enforced && !entriesOf(this.#file, 'users').some(isAdministrator))
       await storeCaller(this.#api, this.#caller);
-    // RabbitMQ before 3.6 hashed with MD5, and did not say so.
-    const isMd5 = /^3\.[0-5]\./.test(String(this.#file['rabbit_version']));
-    const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };
-    const user = userOf(readText(item, 'name'), values, context.ids.bytes(SALT_BYTES));
+    const user = importedUser(this.#file, item, context.ids.bytes(SALT_BYTES));
     if (!this.#accepts('user', item, user.name)) return;
-    const { limits } = item;
-    await context.limits.put('user', user.name, limitValues('user', isObject(limits) ? limits : {}));
-    const imported = this.#markOf(user.name);
-    await users.putUser({ ...user, imported });
+    await context.limits.put('user', user.name, userLimitsOf(item));
+    await users.putUser({ ...user, imported: this.#markOf(user.name) });
     this.#audit(user);
-    if (imported !== 'secured' && context.importedUsers.standing === 'secured')
-      this.#skip('user', item, user.name, DORMANT);
   }
 
   #audit({ name, tags }: UserRecord): void {
-    const { identity, via } = this.#caller;
-    if (via === 'configuration') return;
+    const { identity } = this.#caller;
     clientFor(this.#api.context.clients, identity).noteChange('import', [name, ...tags].join(' '), 'user');
   }
 
-  /** The configuration is imported at every start, also after an upgrade, so it neither gives a new kind of login nor takes one away. */
   #markOf(name: string): UserRecord['imported'] {
     const { via } = this.#caller;
     const { context, users } = this.#api;
     const before = users.user(name)?.imported;
-    if (via === 'configuration') return before === 'secured' ? 'open' : before;
     if (context.importedUsers.standing === 'secured') return 'secured';
     return via === 'migration' || before === 'migrated' ? 'migrated' : 'open';
   }
@@ -109,12 +97,19 @@ export class UsersImport {
   #obstacle(name: string): string | undefined {
     const { identity, via } = this.#caller;
     const { importedUsers } = this.#api.context;
-    if (via !== 'configuration')
-      return importedUsers.obstacle(name, via === 'migration' ? undefined : identity);
-    return importedUsers.isAdmitted(name)
-      ? 'an uploaded or migrated user of this name stays as it is'
-      : undefined;
+    return importedUsers.obstacle(name, via === 'migration' ? undefined : identity);
   }
+}
+
+export function importedUser(file: Table, item: Table, salt: Uint8Array): UserRecord {
+  // RabbitMQ before 3.6 hashed with MD5, and did not say so.
+  const isMd5 = /^3\.[0-5]\./.test(String(file['rabbit_version']));
+  const values = { ...(isMd5 && { hashing_algorithm: 'rabbit_password_hashing_md5' }), ...item };
+  return userOf(readText(item, 'name'), values, salt);
+}
+
+export function userLimitsOf({ limits }: Table): Readonly<Record<string, number>> {
+  return limitValues('user', isObject(limits) ? limits : {});
 }
 
 function isAdministrator(user: Table): boolean {

@@ -24,7 +24,7 @@ import { clientFor } from '../../access/access-policy.ts';
 /** The parameter components that RabbitMQ has without plug-ins. */
 const POLICY = 'policy';
 const OPERATOR_POLICY = 'operator_policy';
-const VHOST_LIMITS = 'vhost-limits';
+export const VHOST_LIMITS = 'vhost-limits';
 
 interface GlobalParameter {
   readonly name: string;

@@ -66,9 +66,9 @@ function routesOf(api: Api, path: string, side: PolicySide): readonly Route[] {
 }
 
 /** For a user who sets policies through its rights to the virtual host. An alias there may lead to another team's queue. */
-async function checkTeamChange(
+export async function checkTeamChange(
   api: Api,
-  { identity }: ApiCall,
+  { identity }: Pick<ApiCall, 'identity'>,
   vhost: Vhost,
   [before, after]: readonly [Policy | undefined, Policy | undefined],
 ): Promise<void> {

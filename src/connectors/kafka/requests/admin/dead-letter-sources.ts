@@ -1,4 +1,5 @@
 // The rights that a change of a group's settings needs for its dead letters, which the broker writes with its own authority.
+import type { Client } from '../../../../core/access/gatekeeper.ts';
 import { AccessDenied } from '../../../../core/access/resource.ts';
 import { mayCopyFrom } from '../../access/copy-rights.ts';
 import type { DeadLetterChoice } from '../../groups/dead-letter-owners.ts';
@@ -8,7 +9,11 @@ import { groupChannelOf } from '../../session/rights.ts';
 import { channelOf } from '../../topics/names.ts';
 
 /** Throws AccessDenied unless the caller may have the records of the group's present topics copied. */
-export async function requireSources(call: Call, groupId: string, choice: DeadLetterChoice): Promise<void> {
+export async function requireSources(
+  call: Pick<Call, 'shared'> & { readonly client: Client },
+  groupId: string,
+  choice: DeadLetterChoice,
+): Promise<void> {
   const { owner, namesTopic, turnsCopiesOn } = choice;
   if (owner === undefined || !(namesTopic || turnsCopiesOn)) return;
   const { client, shared } = call;

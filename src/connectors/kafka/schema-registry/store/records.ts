@@ -10,7 +10,7 @@ export const VERSION_KIND = 'kafka.schema-version';
 export const REFERENCE_KIND = 'kafka.schema-reference';
 /** The digest of a permanently deleted schema, by id, so that an import cannot give the id another meaning. */
 export const DELETED_KIND = 'kafka.schema-deleted';
-/** Has an entry for each file that a start has registered, by its subject and a hash of its content. */
+/** Has an entry for each schema that was ever declared, by its subject and a hash of its content. Under the subject alone is the present one's id. */
 export const DECLARED_KIND = 'kafka.schema-declared';
 /** `SubjectSettings` by subject, by context, or by `GLOBAL`. */
 export const SETTINGS_KIND = 'kafka.schema-settings';

@@ -88,6 +88,10 @@ export class SchemaStore {
     return this.#broker.registry.get(DECLARED_KIND, key) !== undefined;
   }
 
+  declaredId(subject: string): number | undefined {
+    return this.#broker.registry.get<number>(DECLARED_KIND, subject)?.value;
+  }
+
   deletedDigest(id: number): string | undefined {
     return this.#broker.registry.get<string>(DELETED_KIND, numberKey(id))?.value;
   }

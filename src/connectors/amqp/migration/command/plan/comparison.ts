@@ -5,7 +5,7 @@ import { bindingId, canonicalJson, type Estate, type EstateBinding, type Resourc
 import { keyOf, labelOf, type QueueName } from '../../steps.ts';
 import { riskName, type Finding } from './findings.ts';
 import type { Routing } from './routing.ts';
-import { isPluginType } from '../../../management/definitions/definitions-import.ts';
+import { isPluginType } from '../../../management/definitions/supported-entries.ts';
 
 /** The settings of a queue that decide whether a message is kept, and where it goes otherwise. */
 const KEEPS_MESSAGES =
