@@ -7,7 +7,6 @@ import { collectionKind } from '../../kit/declared/collection-kinds.ts';
 import { FixedFields, type DeclaredKind } from '../../kit/declared/declared-kinds.ts';
 import { canonicalState } from '../../kit/declared/states.ts';
 import {
-  linkTo,
   type ConnectorResources,
   type Definition,
   type ResourceLink,
@@ -23,7 +22,7 @@ import { resourceKey } from '../topology/records.ts';
 import { delayQueueOf } from '../topology/stream-delays.ts';
 import { Vhost } from '../topology/vhost.ts';
 import { decodeString, type FieldTable } from '../wire/field-table.ts';
-import { partsOfId } from './present.ts';
+import { inVhost, partsOfId } from './present.ts';
 import { deadLetterTargetOf } from './resources.ts';
 import { tableOf, type Declared } from './topology.ts';
 
@@ -37,7 +36,9 @@ export function exchangeKind(context: AdminContext, resources: ConnectorResource
       const [vhost = ''] = partsOfId(id);
       const exchange = exchangeAt(context, id) as Exchange;
       const alternate = decodeString(exchange.arguments.get('alternate-exchange'));
-      const own = linkTo('alternate', 'amqp-exchange', alternate ? resourceKey(vhost, alternate) : undefined);
+      const own = alternate
+        ? [namedLink('alternate', vhost, { kind: 'amqp-exchange', name: alternate })]
+        : [];
       return {
         state: stateOf(state, exchange.arguments),
         links: own.length > 0 ? own : existingLinks(context, links),
@@ -77,9 +78,7 @@ export function queueKind(context: AdminContext, resources: ConnectorResources):
       return {
         state: stateOf(state, queue.arguments),
         // A policy may name a dead-letter exchange that does not exist, which is not this declaration's mistake.
-        links: target
-          ? linkTo('dead-letter', target.kind, resourceKey(vhost, target.name))
-          : existingLinks(context, links),
+        links: target ? [namedLink('dead-letter', vhost, target)] : existingLinks(context, links),
         queues: queue.type === 'stream' ? [delayQueueOf(queue.channel)] : queues,
         isTemporary: isTemporary(queue),
       };
@@ -153,6 +152,14 @@ function withOptionalTargets(context: AdminContext, kind: DeclaredKind): Declare
       };
     },
   };
+}
+
+function namedLink(
+  relation: ResourceLink['relation'],
+  vhost: string,
+  { kind, name }: { readonly kind: string; readonly name: string },
+): ResourceLink {
+  return { relation, kind, id: resourceKey(vhost, name), missingName: inVhost(name, vhost) };
 }
 
 function queueAt({ topology }: AdminContext, id: string): Queue | undefined {
