@@ -140,7 +140,7 @@ export const amqpConfigSchema = v.object({
   definitionsFile: setting(
     v.string(),
     '',
-    "Path of a RabbitMQ definitions file, or of a folder of them, to import at every start, like RabbitMQ's `load_definitions`.",
+    "Path of a RabbitMQ definitions file, or of a folder of them, whose entries are [declared](reference/amqp.md#declare-definitions). It is the counterpart of RabbitMQ's `load_definitions`.",
     { alsoAt: 'connectors.amqp.definitions' },
   ),
   // RabbitMQ's image turns this off too, because a container's clients never come from its loopback.

@@ -87,25 +87,25 @@ export const bindingDefinition = structure({
 
 export const inlineDefinitions = listSetting(
   tableOf(v.unknown()),
-  'RabbitMQ definitions to import at every start. Each entry has the sections of a definitions file, such as `users` ' +
+  'RabbitMQ definitions to [declare](reference/amqp.md#declare-definitions). Each entry has the sections of a definitions file, such as `users` ' +
     'and `policies`. `polymq import` writes them.',
   { declarations: true, secret: true },
 );
 
 export const declaredExchanges = declarationsSetting(
   exchangeDefinition,
-  'Exchanges to declare at every start. Each is a name, or has `name`, `vhost`, `type`, `durable`, `autoDelete`, ' +
+  'Exchanges to declare. Each is a name, or has `name`, `vhost`, `type`, `durable`, `autoDelete`, ' +
     '`internal` and `arguments`.',
 );
 
 export const declaredQueues = declarationsSetting(
   queueDefinition,
-  'Queues to declare at every start. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
+  'Queues to declare. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
     '`arguments`.',
 );
 
 export const declaredBindings = declarationsSetting(
   bindingDefinition,
-  'Bindings to create at every start. Each has `source` and `destination`, and may have `destinationType` (`queue` ' +
+  'Bindings to declare. Each has `source` and `destination`, and may have `destinationType` (`queue` ' +
     'or `exchange`), `vhost`, `routingKey` and `arguments`.',
 );

@@ -142,15 +142,15 @@ const mqtt = v.object({
   rpcMaxPending: wholeSetting([1], 1024, `${KUBEMQ} commands and queries that wait for their replies.`),
   sessions: declarationsSetting(
     sessionDefinition,
-    'Persistent sessions to create at every start. They collect messages before their clients have connected.',
+    'Persistent sessions to declare. They collect messages before their clients have connected.',
   ),
   sharedSubscriptions: declarationsSetting(
     shareDefinition,
-    'Shared subscriptions to create at every start. They collect messages also while they have no subscriber.',
+    'Shared subscriptions to declare. They collect messages also while they have no subscriber.',
   ),
   retained: declarationsSetting(
     retainedDefinition,
-    'Retained messages to set at every start, for topics that have none.',
+    'Retained messages to declare. Each is set if its topic has none, and when its entry changes.',
   ),
 });
 

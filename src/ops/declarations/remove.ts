@@ -77,6 +77,7 @@ export class Remover {
     const others = mark.claims.filter(([file]) => !files.includes(file));
     if (present === undefined || others.some(([, claim]) => claim !== LEFT_OVER)) {
       if (present !== undefined) run.requireControl(present);
+      else if (others.length === 0) await kinds.get(mark.kind).declared.forget?.(mark.id);
       marks.set(key, { ...mark, claims: others });
       return;
     }

@@ -1,14 +1,11 @@
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { hashPassword } from '../../../src/connectors/amqp/access/password.ts';
-import { temporaryFolder } from '../../support/harness/folder.ts';
 import { ONE_NODE, startAmqpServer, type AmqpServer } from './amqp-server.ts';
 import { call, get } from './management-call.ts';
 
-async function start(definitionsFile = ''): Promise<AmqpServer> {
+async function start(): Promise<AmqpServer> {
   const server = await startAmqpServer({
-    config: { managementEnable: true, managementPort: 0, definitionsFile },
+    config: { managementEnable: true, managementPort: 0 },
   });
   onTestFinished(() => server.stop());
   return server;
@@ -185,17 +182,5 @@ describe('importing definitions', () => {
     const users = [{ name: 'boss', password_hash: hash, tags: 'administrator' }];
     await call(server, 'POST', 'definitions', { rabbit_version: '3.5.7', users });
     expect((await call(server, 'GET', 'whoami', undefined, 'boss:secret')).status).toBe(200);
-  });
-
-  it('imports a file at start, and does not start if it is invalid', async () => {
-    const folder = temporaryFolder();
-    onTestFinished(() => folder.remove());
-    const path = join(folder.path, 'definitions.json');
-    writeFileSync(path, JSON.stringify(withEntries({ queues: [{ vhost, name: 'amq.gen-abc' }] })));
-    const server = await start(path);
-    expect(await get(server, `queues/${vhost}`)).toMatchObject([{ name: 'orders' }, { name: 'scratch' }]);
-    expect(server.logged).toEqual([expect.stringContaining('amq.gen-abc')]);
-    writeFileSync(path, '');
-    await expect(start(path)).rejects.toThrow(/CONNECTORS_AMQP_DEFINITIONS_FILE.*the file is empty/);
   });
 });

@@ -57,7 +57,7 @@ export function declaredResources(context: AdminContext, users: LocalAccess): De
           (one) => `${one.source} to ${one.destination}`,
         ),
       ];
-      return [...all, ...impliedVhosts(all)];
+      return [...withDefaultTypes(all), ...impliedVhosts(all)];
     },
     brokerErrorOf(caught) {
       if (caught instanceof HttpError || caught instanceof RangeError || caught instanceof SyntaxError)
@@ -65,6 +65,16 @@ export function declaredResources(context: AdminContext, users: LocalAccess): De
       return resources.brokerErrorOf?.(caught) ?? BrokerError.from(caught);
     },
   };
+}
+
+/** A queue's declaration changes with its virtual host's default type, so that the queue is compared again. */
+function withDefaultTypes(declarations: readonly Declaration[]): readonly Declaration[] {
+  const vhosts = declarations.filter(({ kind }) => kind === 'amqp-vhost');
+  const types = new Map(vhosts.map(({ definition }) => [definition['name'], definition['defaultQueueType']]));
+  return declarations.map((one) => {
+    const defaultType = one.kind === 'amqp-queue' ? types.get(one.definition['vhost']) : undefined;
+    return defaultType === undefined ? one : { ...one, definition: { ...one.definition, defaultType } };
+  });
 }
 
 function impliedVhosts(declarations: readonly Declaration[]): readonly Declaration[] {

@@ -69,12 +69,12 @@ export type QuotaDefinition = v.InferOutput<typeof quotaDefinition>;
 export const accessSettings = {
   acls: listSetting(
     aclDefinition,
-    '[ACLs](reference/kafka-acls.md#declare-them) to add at every start. With the authorizer off, as in `dev`, the broker leaves out an `optional` one, and does not start with any other.',
+    '[ACLs](reference/kafka-acls.md#declare-them) to declare. With the authorizer off, as in `dev`, the broker leaves out an `optional` one, and does not start with any other.',
     { declarations: true },
   ),
   quotas: listSetting(
     quotaDefinition,
-    '[Byte rates](reference/kafka-acls.md#declare-them) to set at every start, for a user, a client id or both. A rate of 0 removes it. ' +
+    '[Byte rates](reference/kafka-acls.md#declare-them) to declare for a user, a client id or both. A rate of 0 means none. ' +
       'A broker without an administrator does not start with one, unless it is `optional`.',
     { declarations: true },
   ),

@@ -10,6 +10,7 @@ import { withoutEmpty } from '../resources/operations.ts';
 import { KAFKA_RIGHTS } from '../session/declarations.ts';
 import { groupChannelOf, requireRight } from '../session/rights.ts';
 import type { Shared } from '../shared.ts';
+import { ErrorCode, KafkaError } from '../wire/errors.ts';
 
 export const HOLDS_NOTHING = { links: [], isStore: false, queues: [], logs: [] } as const;
 
@@ -48,6 +49,11 @@ export function settingsKind<D extends Definition, Settings extends object>(
   };
 }
 
+/** The coordinator of a plan's scratch copy never starts. The owner's rights are checked again for each copied record. */
+function unlessStarting(caught: unknown): void {
+  if (!(caught instanceof KafkaError && caught.code === ErrorCode.COORDINATOR_LOAD_IN_PROGRESS)) throw caught;
+}
+
 export function groupSettingsKind(shared: Shared): DeclaredKind<KafkaConfig['groups'][number]> {
   const { groupSettings, authorizer } = shared;
   const rights = KAFKA_RIGHTS.AlterConfigs;
@@ -67,7 +73,7 @@ export function groupSettingsKind(shared: Shared): DeclaredKind<KafkaConfig['gro
       // The broker writes a group's dead letters, so whoever chooses their topic must be allowed to write to it.
       if (choice.namesTopic)
         requireRight({ client, rights }, 'deadLetterTopic', configs[DEAD_LETTER_TOPIC]?.trim() ?? '');
-      if (isOwner) await requireSources({ client, shared }, name, choice);
+      if (isOwner) await requireSources({ client, shared }, name, choice).catch(unlessStarting);
       await groupSettings.update(name, () => configs, choice);
     },
     describe: (name) => ({

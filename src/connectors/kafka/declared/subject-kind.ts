@@ -5,7 +5,7 @@ import { isIdentified, type Authority } from '../../../core/access/authority.ts'
 import { invalidArgument } from '../../../core/errors.ts';
 import { requireNeeds } from '../../kit/access/declarations.ts';
 import { declarationsIn, type Declaration, type DeclaredKind } from '../../kit/declared/declared-kinds.ts';
-import { canonicalState, fingerprint } from '../../kit/declared/states.ts';
+import { canonicalState, fingerprint, isSameState } from '../../kit/declared/states.ts';
 import { channelOfSubject } from '../schema-registry/access.ts';
 import type { SubjectDefinition } from '../schema-registry/config.ts';
 import { RegistryCode, RegistryError } from '../schema-registry/errors.ts';
@@ -48,7 +48,7 @@ export function subjectKind(store: SchemaStore, log: Log): DeclaredKind<SubjectD
     idOf: ({ name }) => checkSubject(name),
     present(subject) {
       const live = schemas.recordsOf(subject).filter(isLive);
-      const declaredId = store.declaredId(subject);
+      const declaredId = store.declared(subject)?.id;
       const record = live.find(({ id }) => id === declaredId) ?? live.at(-1);
       if (record === undefined) return undefined;
       const { type, text, references } = schemas.schemaOf(record);
@@ -69,6 +69,13 @@ export function subjectKind(store: SchemaStore, log: Log): DeclaredKind<SubjectD
     },
     create: declare,
     conform: (actor, _id, definition) => declare(actor, definition),
+    whyKept(subject) {
+      const ids = schemas.recordsOf(subject).flatMap((record) => [...schemas.referrersOf(record)]);
+      const user = ids
+        .flatMap((id) => [...schemas.versionsWithId(id)])
+        .find((one) => isLive(one) && one.subject !== subject);
+      return user && 'a schema of another subject refers to it';
+    },
     /** The deletion is soft, so the schemas of stored records are still found by their ids. */
     async remove({ client }, subject) {
       requireControl(client, subject);
@@ -116,7 +123,9 @@ async function declareSubject(
     const { record } = await register(store, request);
     await store.transact((transaction) => {
       if (!store.wasDeclared(key)) transaction.put(DECLARED_KIND, key, true);
-      if (store.declaredId(subject) !== record.id) transaction.put(DECLARED_KIND, subject, record.id);
+      const declared = { id: record.id, key };
+      if (!isSameState(store.declared(subject) ?? {}, declared))
+        transaction.put(DECLARED_KIND, subject, declared);
     });
     const latest = schemas.recordsOf(subject).findLast(isLive)?.version ?? record.version;
     if (latest === record.version) return undefined;
@@ -124,6 +133,8 @@ async function declareSubject(
   } catch (error) {
     if (!(error instanceof RegistryError) || isIdentified(client) || !schemas.recordsOf(subject).some(isLive))
       throw error;
+    // The failure of an unchanged declaration stops no start, and stays among the problems.
+    if (store.declared(subject)?.key === key) throw error;
     // What clients have done to the registry since a schema was accepted must not stop the start.
     if (!store.wasDeclared(key) && !(isIncompatible(error) && (await hasHad(store, request)))) throw error;
     return `Its schema was registered before, but cannot be registered again, so the subject's versions stay as they are. ${error.message}`;

@@ -63,7 +63,7 @@ export const registrySettings = {
   ),
   subjects: declarationsSetting(
     subjectDefinition,
-    'Subjects of the schema registry, each with its `name` and either a `file` or the text of a `schema` and its `type`, and optionally `compatibility` and `references`. At every start, a changed file becomes a new version.',
+    'Subjects of the schema registry, each with its `name` and either a `file` or the text of a `schema` and its `type`, and optionally `compatibility` and `references`. A changed schema becomes a new version.',
   ),
 };
 

@@ -47,6 +47,8 @@ export interface DeclaredKind<D extends Definition = Definition> {
   conform(actor: Actor, id: string, definition: D): Promise<unknown>;
   /** With `ifEmpty`, it rejects with `precondition` and changes nothing if a message in any state would be lost, even one that has just arrived. */
   remove(actor: Actor, id: string, ifEmpty: boolean): Promise<unknown>;
+  /** Called in place of `remove` for a resource that is gone already, if the kind has stored something about it. */
+  forget?(id: string): Promise<void>;
   /** Says why the resource cannot be removed now, even with `--prune`: `it has queues`. It is asked just before `remove`. */
   whyKept?(id: string): string | undefined;
   /** For a kind whose resources exclude or continue each other: the kind as it creates and changes them while all of this is applied. */

@@ -102,6 +102,7 @@ export function retainedKind(services: Services, resources: ConnectorResources):
       }
       await record(services, topic, undefined);
     },
+    forget: (topic) => record(services, topic, undefined),
     during: (edit) =>
       kindFor(new Map((edit.wanted as readonly RetainedDefinition[]).map((one) => [one.name, one]))),
   });

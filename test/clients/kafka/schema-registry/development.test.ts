@@ -111,7 +111,8 @@ describe('declared subjects', () => {
     const warningsOf = async (schema: string, ...calls: [string, object?][]): Promise<string> => {
       writeFileSync(file, schema);
       const warnings: string[] = [];
-      const log: Log = { ...silentLog, warn: (text) => void warnings.push(text), child: () => log };
+      const note: Log['warn'] = (text, fields) => void warnings.push(text + JSON.stringify(fields));
+      const log: Log = { ...silentLog, warn: note, error: note, child: () => log };
       const running = await startServer({
         connectors: ['kafka'],
         alone: true,
@@ -125,20 +126,21 @@ describe('declared subjects', () => {
       } finally {
         await running.stop();
       }
-      return warnings.filter((text) => text.includes('subjects[0]')).join();
+      return warnings.filter((text) => text.includes('kafka.subjects')).join();
     };
     const add = (fields: Parameters<typeof record>[1]): [string, object] => [
       'POST /subjects/o/versions',
       { schema: record('Order', fields) },
     ];
     const first = record('Order', id);
+    const skipped = /Skipped a declaration.*incompatible/;
     const again = 'cannot be registered again';
     expect(await warningsOf(first, add({ ...id, ...n }), add(n))).toBe('');
     expect(
       await warningsOf(first, ['DELETE /subjects/o/versions/1'], ['DELETE /subjects/o/versions/2']),
-    ).toContain('is version 1, but the latest version is 3');
-    expect(await warningsOf(first, ['DELETE /subjects/o/versions/1?permanent=true'])).toContain(again);
-    expect(await warningsOf(first)).toContain(again);
+    ).toBe('');
+    expect(await warningsOf(first, ['DELETE /subjects/o/versions/1?permanent=true'])).toMatch(skipped);
+    expect(await warningsOf(first)).toMatch(skipped);
     expect(await warningsOf(record('Order', { ...id, ...n }))).toContain(again);
     await expect(warningsOf(record('Order', { other: 'int' }))).rejects.toThrow('incompatible');
   });

@@ -10,7 +10,7 @@ export const VERSION_KIND = 'kafka.schema-version';
 export const REFERENCE_KIND = 'kafka.schema-reference';
 /** The digest of a permanently deleted schema, by id, so that an import cannot give the id another meaning. */
 export const DELETED_KIND = 'kafka.schema-deleted';
-/** Has an entry for each schema that was ever declared, by its subject and a hash of its content. Under the subject alone is the present one's id. */
+/** Has an entry for each schema that was ever declared, by its subject and a hash of its content. Under the subject alone is its `DeclaredSchema`. */
 export const DECLARED_KIND = 'kafka.schema-declared';
 /** `SubjectSettings` by subject, by context, or by `GLOBAL`. */
 export const SETTINGS_KIND = 'kafka.schema-settings';
@@ -49,6 +49,13 @@ export interface VersionRecord {
   readonly deleted?: boolean;
   /** A test's reset has deleted it, but a schema refers to it, so it can still be fetched by its number. */
   readonly retained?: boolean;
+}
+
+/** The schema that a file declares now. */
+export interface DeclaredSchema {
+  readonly id: number;
+  /** That of its own entry. */
+  readonly key: string;
 }
 
 export interface SubjectSettings {

@@ -11,6 +11,7 @@ import {
   numberKey,
   SCHEMA_KIND,
   VERSION_KIND,
+  type DeclaredSchema,
   type SETTINGS_KIND,
 } from './records.ts';
 import { StoredSchemas } from './stored-schemas.ts';
@@ -88,8 +89,8 @@ export class SchemaStore {
     return this.#broker.registry.get(DECLARED_KIND, key) !== undefined;
   }
 
-  declaredId(subject: string): number | undefined {
-    return this.#broker.registry.get<number>(DECLARED_KIND, subject)?.value;
+  declared(subject: string): DeclaredSchema | undefined {
+    return this.#broker.registry.get<DeclaredSchema>(DECLARED_KIND, subject)?.value;
   }
 
   deletedDigest(id: number): string | undefined {
