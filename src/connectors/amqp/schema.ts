@@ -100,8 +100,7 @@ export const declaredExchanges = declarationsSetting(
 
 export const declaredQueues = declarationsSetting(
   queueDefinition,
-  'Queues to declare. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' +
-    '`arguments`.',
+  'Queues to declare. Each is a name, or has `name`, `vhost`, `durable`, `autoDelete` and ' + '`arguments`.',
 );
 
 export const declaredBindings = declarationsSetting(

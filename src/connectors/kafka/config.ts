@@ -199,7 +199,10 @@ const kafka = v.object({
     7 * 24 * 3_600_000,
     'How long an unused transactional id is remembered.',
   ),
-  topics: declarationsSetting(topicDefinition, 'Topics to declare, each with `name`, and optionally `partitions` and `configs`.'),
+  topics: declarationsSetting(
+    topicDefinition,
+    'Topics to declare, each with `name`, and optionally `partitions` and `configs`.',
+  ),
   groups: declarationsSetting(
     structure({ name: filledText, configs: tableOf(configValue) }),
     'The settings of share groups and consumer groups, each with `name` and `configs`.',
