@@ -230,7 +230,10 @@ export class AmqpServer implements ProtocolServer<AmqpShared> {
     // Only a store from a cluster's backup or export has them.
     else if (broker.registry.hasKinds(TRANSIENT)) await dropTransient(broker);
     const { config, topology } = this.#shared;
-    if (config.initialVhost !== '') await topology.vhosts.create(config.initialVhost);
+    if (config.initialVhost === '') return;
+    await topology.vhosts.create(config.initialVhost).catch((cause: unknown) => {
+      throw new Error(`CONNECTORS_AMQP_INITIAL_VHOST: ${(cause as Error).message}`, { cause });
+    });
   }
 
   async declared(): Promise<DeclaredResources> {

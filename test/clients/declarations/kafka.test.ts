@@ -5,6 +5,7 @@ import { logInWithPlain } from '../../support/protocol-helpers/kafka-logins.ts';
 import { connected, kafkaOf, wireOf } from '../kafka/kafka-server.ts';
 import { record, registryAt } from '../kafka/schema-registry/registry-client.ts';
 import { ROOT, settle, startSite, TEAM, withTeam } from './edits.ts';
+import { useSite } from './rig.ts';
 
 const kafka = (lists: object) => ({ connectors: { kafka: lists } });
 const TOPIC = 2;
@@ -129,6 +130,16 @@ describe('declared subjects', () => {
     await settle(site, {}, '--prune');
     expect(await ok('GET /subjects')).toEqual([]);
     expect(await ok(`GET /schemas/ids/${id}`)).toHaveProperty('schema');
+  });
+
+  it("get a new version when the broker's own schema file changes", async () => {
+    const site = useSite();
+    const subjects = [{ name: 'id', file: site.write('id.avsc', '"int"') }];
+    const running = await site.start([site.write('shop.yaml', kafka({ subjects, schemaRegistryPort: 0 }))]);
+    site.write('id.avsc', '"long"');
+    running.reload();
+    const { ok } = registryAt(() => urlOf(running, 'schema-registry'));
+    await expect.poll(() => ok('GET /subjects/id/versions')).toEqual([1, 2]);
   });
 
   it('are never read from a file by the broker', () => {

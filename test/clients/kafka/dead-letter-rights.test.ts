@@ -103,13 +103,13 @@ describe.each([
   });
 });
 
-it('keeps the owner of the copies through a restart that declares the topic again', async () => {
+it("does not take over a user's copies at a restart that declares the topic again", async () => {
   const folder = folderWith({});
   const first = await start(true, TOPIC, folder);
   expect(await setGroup(first.ops, 'workers', COPY)).toBe('NONE');
   await first.server.stop(0);
   const { reject } = await start(true, TOPIC, folder);
-  expect([await reject('own'), await reject('pay')]).toEqual(['secret', 'null']);
+  expect([await reject('own'), await reject('pay')]).toEqual(['null', 'null']);
 });
 
 it('counts a right that an ACL gives', async () => {

@@ -298,7 +298,7 @@ describe('changes to a topic', () => {
     await expect.poll(async () => [await startOf('timed'), await startOf('sized')]).toEqual([2, 1]);
   });
 
-  it('keeps a declared topic at a second start, with its changes and the new default retention', async () => {
+  it("keeps a declared topic at a second start, with its added partitions, the file's settings and the new default retention", async () => {
     const folder = temporaryFolder();
     onTestFinished(() => folder.remove());
     const options = { folder: folder.path, alone: true };
@@ -309,7 +309,7 @@ describe('changes to a topic', () => {
     await first.own.stop();
     const topics = [{ name: 'declared', partitions: 2, configs: { 'retention.ms': '90000' } }];
     const { own, wire } = await ownServer({ topics, retentionMs: 80_000 }, options);
-    expect(await overridesOf(wire, 'declared')).toEqual({ 'segment.ms': '1', 'retention.ms': '90000' });
+    expect(await overridesOf(wire, 'declared')).toEqual({ 'retention.ms': '90000' });
     const logs = [channelOf('declared', 2), channelOf('other')];
     expect(logs.map((log) => own.broker.logStats(log)?.settings.retentionMs)).toEqual([90_000, 80_000]);
   });

@@ -267,7 +267,8 @@ describe('the bridge', () => {
         { connectors: { mqtt: { exchange: 'joined', sessions }, amqp: topology } },
         { folder: folder.path, clock },
       );
-    const before = await restart([]);
+    const declared = { name: 'new', subscriptions: [{ filter: 'declared' }] };
+    const before = await restart([declared]);
     await (await raw(persistent('away'), before)).subscribe('$share/g/stored');
     await (await raw({}, before)).subscribe('clean');
     const channel = await amqp(before);
@@ -276,7 +277,7 @@ describe('the bridge', () => {
     await before.stop(0);
     clock.now = () => Date.now() + 601_000;
 
-    const after = await restart([{ name: 'new', subscriptions: [{ filter: 'declared' }] }]);
+    const after = await restart([declared]);
     await (await raw(persistent('away'), after)).receive({ payload: 'stored' });
     await (await raw(persistent('new'), after)).receive({ payload: 'declared' });
     expect(await bodiesIn(await amqp(after), 'unrouted')).toEqual(['nobody', 'clean']);

@@ -12,6 +12,7 @@ import { Api } from '../management/api.ts';
 import { HttpError } from '../management/http-error.ts';
 import type { AdminContext } from '../shovels/running.ts';
 import { declarationsOfDefinitions } from './definitions.ts';
+import { FROM_FILE } from './definitions-files.ts';
 import { globalParameterKind, limitsKind, policyKind, shovelKind } from './parameter-kinds.ts';
 import { bindingKind, exchangeKind, queueKind, requireAsBuiltIn } from './topology-kinds.ts';
 import { runningResources } from './topology.ts';
@@ -42,8 +43,11 @@ export function declaredResources(context: AdminContext, users: LocalAccess): De
     async wanted(lists) {
       const list = listsAt<AmqpConfig>(lists, 'connectors.amqp');
       const imported: (readonly Declaration[])[] = [];
-      for (const [i, file] of list('inlineDefinitions').entries())
-        imported.push(await declarationsOfDefinitions(api, `connectors.amqp.inlineDefinitions[${i}]`, file));
+      for (const [i, { [FROM_FILE]: isFile, ...file }] of list('inlineDefinitions').entries()) {
+        const place =
+          isFile === true ? 'connectors.amqp.definitionsFile' : `connectors.amqp.inlineDefinitions[${i}]`;
+        imported.push(await declarationsOfDefinitions(api, place, file));
+      }
       const all = [
         ...imported.flat(),
         ...declarationsIn('connectors.amqp.exchanges', 'amqp-exchange', list('exchanges')).filter(

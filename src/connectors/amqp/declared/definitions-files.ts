@@ -5,6 +5,9 @@ import type { Log } from '../../../base/log.ts';
 import type { DeclaredLists } from '../../kit/declared/declared-kinds.ts';
 import { readDefinitions } from '../management/definitions/definitions-file.ts';
 
+/** Marks definitions that come from such a file, so that errors name its setting. */
+export const FROM_FILE = 'x-polymq-from-file';
+
 export async function readDefinitionsFiles(
   given: string,
   log: Pick<Log, 'warn'>,
@@ -13,7 +16,10 @@ export async function readDefinitionsFiles(
   for (const path of await filesAt(given, log)) {
     try {
       const { values } = readDefinitions(await readFile(path));
-      files.push({ path, lists: { 'connectors.amqp.inlineDefinitions': [values] } });
+      files.push({
+        path,
+        lists: { 'connectors.amqp.inlineDefinitions': [{ ...values, [FROM_FILE]: true }] },
+      });
     } catch (cause) {
       throw new Error(`CONNECTORS_AMQP_DEFINITIONS_FILE (${path}): ${(cause as Error).message}`, { cause });
     }

@@ -49,7 +49,7 @@ export function ownerChanges(
   let { ofTopic } = recordOf(registry, groupId, topic);
   let ofCopies = registry.get<OwnersRecord>(DEAD_LETTER_OWNERS_KIND, groupId)?.value.ofCopies;
   if (namesTopic) ofTopic = owner;
-  // The configuration names its topic again at every start, which must not take over copies that a user has turned on.
+  // A configuration that names its topic again must not take over copies that a user has turned on.
   if (namesTopic && owner !== undefined) ofCopies = undefined;
   else if (turnsCopiesOn) ofCopies = owner;
   const value: OwnersRecord = { topic, ...(ofTopic && { ofTopic }), ...(ofCopies && { ofCopies }) };
