@@ -164,7 +164,7 @@ class Reader {
   /** A shovel that cannot run here, such as one over AMQP 1.0, is skipped. */
   #shovel(item: Table): readonly Unplaced[] {
     try {
-      const { source, destination } = planOf(item['value'] as Table);
+      const { source, destination } = planOf(item['value']);
       const local = [...source.uris, ...destination.uris].filter(({ remote }) => remote === undefined);
       return [
         ...local.map(({ vhost }) => impliedVhost(vhost)),
