@@ -40,6 +40,8 @@ export interface RegistryView {
   /** Like `scan`, for one group of an index. */
   scanGroup<T>(index: RegistryIndex, group: string, from?: string): Iterable<RegistryEntry<T>>;
   count(kind: string): number;
+  /** The number of entries in one group of an index, found without visiting them. */
+  countGroup(index: RegistryIndex, group: string): number;
   /** Whether any entry has a kind that starts with `prefix`. */
   hasKinds(prefix: string): boolean;
   /** Reports each committed write of the kind on any node (undefined = removed). Returns the unsubscribe. */

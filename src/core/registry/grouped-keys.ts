@@ -29,6 +29,10 @@ export class GroupedKeys {
     if (keys?.isEmpty === true) this.#groups.delete(group);
   }
 
+  count(group: string): number {
+    return this.#groups.get(group)?.size ?? 0;
+  }
+
   keys(group: string, from: string): Iterable<string> {
     return this.#groups.get(group)?.from(from) ?? [];
   }

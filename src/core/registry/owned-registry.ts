@@ -36,6 +36,11 @@ export class OwnedRegistry implements RegistryView {
     return this.#registry.scanGroup(index, group, from);
   }
 
+  countGroup(index: RegistryIndex, group: string): number {
+    this.#check();
+    return this.#registry.countGroup(index, group);
+  }
+
   count(kind: string): number {
     this.#check();
     return this.#registry.count(kind);

@@ -45,15 +45,22 @@ export class RegistryStore implements RegistryView {
   }
 
   *scanGroup<T>(index: RegistryIndex, group: string, from = ''): Generator<RegistryEntry<T>> {
+    for (const key of this.#grouped(index)?.keys(group, from) ?? [])
+      yield this.get(index.kind, key) as RegistryEntry<T>;
+  }
+
+  countGroup(index: RegistryIndex, group: string): number {
+    return this.#grouped(index)?.count(group) ?? 0;
+  }
+
+  /** An index is built when it is first used. */
+  #grouped(index: RegistryIndex): GroupedKeys | undefined {
     const kind = this.#kinds.get(index.kind);
-    if (kind === undefined) return;
-    let grouped = kind.indexes.get(index);
-    if (grouped === undefined) {
-      grouped = new GroupedKeys(index);
+    return kind?.indexes.getOrInsertComputed(index, () => {
+      const grouped = new GroupedKeys(index);
       for (const entry of kind.entries.values()) grouped.put(entry);
-      kind.indexes.set(index, grouped);
-    }
-    for (const key of grouped.keys(group, from)) yield this.get(index.kind, key) as RegistryEntry<T>;
+      return grouped;
+    });
   }
 
   count(kind: string): number {

@@ -112,7 +112,7 @@ export type SubscriptionDefinition = v.InferOutput<typeof subscriptionDefinition
 export const declaredQueues = declarationsSetting(
   declaredQueue,
   'SQS queues to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
-    '`deadLetter` (`queue`, `maxReceiveCount`). Listed attributes and tags are updated when they differ. With ' +
+    '`deadLetter` (`queue`, `maxReceiveCount`). What is not listed has its default. With ' +
     'namespaces, it may have `region` and `accountId`.',
 );
 

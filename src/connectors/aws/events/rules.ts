@@ -1,4 +1,4 @@
-import type { Change, RegistryEntry } from '../../../core/registry/types.ts';
+import type { Change, RegistryEntry, RegistryIndex } from '../../../core/registry/types.ts';
 import { nameOfKey } from '../../kit/access/namespaces.ts';
 import { ownerAfterRepeat, ownerFor } from '../../kit/delivery/run-as-user.ts';
 import type { Listing } from '../../kit/resources/listing.ts';
@@ -26,6 +26,12 @@ export function rulesOf({ broker }: AwsContext, bus: string, namePrefix = ''): L
     from: (key) => broker.registry.scan<RuleRecord>(RULE_KIND, key, ruleKey(bus, namePrefix)),
     keyOf: ({ key }) => key,
   };
+}
+
+const BY_BUS: RegistryIndex = { kind: RULE_KIND, groupOf: ({ key }) => partsOfRuleKey(key).bus };
+
+export function ruleCountOf({ broker }: AwsContext, bus: string): number {
+  return broker.registry.countGroup(BY_BUS, bus);
 }
 
 /** The key of the rule that `parameter` and `EventBusName` name. */
@@ -90,7 +96,7 @@ export function ruleCreation(
   value: RuleRecord,
 ): readonly Change[] {
   if (
-    [...rulesOf(services, bus.key).from('')].length >= RULES_PER_BUS_MAX ||
+    ruleCountOf(services, bus.key) >= RULES_PER_BUS_MAX ||
     services.broker.registry.count(RULE_KIND) >= RULES_MAX
   )
     throw limitExceeded(

@@ -8,7 +8,7 @@ import { EVENTS_ERRORS, invalid, limitExceeded } from '../shared/events-errors.t
 import { busChannel, isDefaultBus, partsOfRuleKey } from '../event-model/events/names.ts';
 import { awsRefusalOf } from './patterns/aws-refusals.ts';
 import { BUS_KIND, type RuleRecord, type TagTable } from '../event-model/events/records.ts';
-import { rulesOf } from './rules.ts';
+import { ruleCountOf, rulesOf } from './rules.ts';
 import { EVENTS_POINTS } from './strict-points.ts';
 import type { AwsContext } from '../shared/context.ts';
 
@@ -46,7 +46,7 @@ export function checkRuleStrictly(
     const problem = `The bus '${nameOfKey(bus)}' already has ${what}, which is AWS's quota.`;
     services.strict.hit(EVENTS_POINTS[point], busChannel(bus), problem, limitExceeded);
   };
-  if (before === undefined && hasAtLeast(rulesOf(services, bus).from(''), RULES_MAX))
+  if (before === undefined && ruleCountOf(services, bus) >= RULES_MAX)
     overQuota('events-rule-quota', `${RULES_MAX} rules`);
   if (pattern === undefined || pattern === before?.pattern) return;
   checkPatternStrictly(services, resource, pattern);

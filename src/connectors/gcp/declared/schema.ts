@@ -94,11 +94,11 @@ export const declaredSchemas = declarationsSetting(
 export const declaredTopics = declarationsSetting(
   writtenAs(topicDefinition, { ...TOPIC_FORM, ...PLAIN_NAME }),
   'Topics to create at every start if they are missing. Each is a name, or has `name` (an id or a full resource name), an ' +
-    'optional `project` and any fields of the REST API. Listed fields are updated when they differ.',
+    'optional `project` and any fields of the REST API. What is not listed has its default.',
 );
 
 export const declaredSubscriptions = declarationsSetting(
   writtenAs(subscriptionDefinition, SUBSCRIPTION_FORM),
   'Subscriptions to create at every start if they are missing. Each has `name` and `topic` (ids or full resource names), an ' +
-    'optional `project` and any fields of the REST API. Listed fields are updated when they differ.',
+    'optional `project` and any fields of the REST API. What is not listed has its default, except that it never expires.',
 );

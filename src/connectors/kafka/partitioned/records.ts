@@ -24,6 +24,7 @@ export function joinedRegistry(partition: RegistryView, catalog: RegistryView): 
     list: (kind) => holderOf(kind).list(kind),
     scan: (kind, from, prefix) => holderOf(kind).scan(kind, from, prefix),
     scanGroup: (index, group, from) => holderOf(index.kind).scanGroup(index, group, from),
+    countGroup: (index, group) => holderOf(index.kind).countGroup(index, group),
     count: (kind) => holderOf(kind).count(kind),
     hasKinds: (prefix) => partition.hasKinds(prefix) || catalog.hasKinds(prefix),
     watch: (kind, seen) => holderOf(kind).watch(kind, seen),

@@ -66,7 +66,7 @@ const subscriptionFields = {
   ...common,
   ...receiving,
   deadLetteringOnFilterEvaluationExceptions: flag,
-  /** Replaces all rules. Absent: a new subscription gets the rule `$Default`, which accepts every message. */
+  /** Replaces all rules. Absent: a new or declared subscription gets the rule `$Default`, which accepts every message. */
   rules: v.optional(v.array(structure(ruleFields))),
 };
 

@@ -14,6 +14,7 @@ import { creationOf, deletionOf } from './changes.ts';
 import { checkRules } from './rule-lists.ts';
 import {
   BY_KIND,
+  BY_TOPIC,
   DEFAULT_SETTINGS,
   entityOf,
   findEntity,
@@ -145,19 +146,14 @@ export class Entities {
     const refuse = (limit: string): never => {
       throw new ServiceBusError('amqp:resource-limit-exceeded', `Cannot create '${path}': ${limit}.`);
     };
-    const total = registry.count(ENTITY_KIND);
-    const countOf = (kind: EntityKind): number => [...registry.scanGroup(BY_KIND, kind)].length;
-    if (topic === undefined && total >= maxEntities && countOf('queue') + countOf('topic') >= maxEntities)
+    const countOf = (kind: EntityKind): number => registry.countGroup(BY_KIND, kind);
+    if (topic === undefined && countOf('queue') + countOf('topic') >= maxEntities)
       refuse(`there are ${maxEntities} queues and topics already (CONNECTORS_SERVICE_BUS_MAX_ENTITIES)`);
-    if (topic !== undefined && total >= maxSubscriptions && countOf('subscription') >= maxSubscriptions)
+    if (topic !== undefined && countOf('subscription') >= maxSubscriptions)
       refuse(
         `there are ${maxSubscriptions} subscriptions already (CONNECTORS_SERVICE_BUS_MAX_SUBSCRIPTIONS)`,
       );
-    if (
-      topic !== undefined &&
-      total > SUBSCRIPTIONS_PER_TOPIC_MAX &&
-      subscriptionsOf(registry, topic).length >= SUBSCRIPTIONS_PER_TOPIC_MAX
-    )
+    if (topic !== undefined && registry.countGroup(BY_TOPIC, topic.key) >= SUBSCRIPTIONS_PER_TOPIC_MAX)
       refuse(`a topic can have ${SUBSCRIPTIONS_PER_TOPIC_MAX} subscriptions`);
   }
 

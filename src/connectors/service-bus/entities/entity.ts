@@ -119,6 +119,12 @@ export const BY_KIND: RegistryIndex = {
   groupOf: ({ value }) => (value as EntityRecord).kind,
 };
 
+/** Groups subscriptions by the key of their topic. */
+export const BY_TOPIC: RegistryIndex = {
+  kind: ENTITY_KIND,
+  groupOf: ({ key }) => splitSubscriptionPath(key)?.topic,
+};
+
 const entities = new WeakMap<EntityRecord, Entity>();
 
 export function entityOf({

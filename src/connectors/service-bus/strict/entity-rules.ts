@@ -1,11 +1,10 @@
 /** What Azure refuses of an entity. Only what a request changes is checked, so that stored entities stay usable. */
-import type { RegistryView } from '../../../core/registry/types.ts';
+import type { RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
 import type { StrictMode } from '../../../core/strict/strict-mode.ts';
 import {
   BY_KIND,
   findEntity,
   splitSubscriptionPath,
-  subscriptionsOf,
   type Entity,
   type EntityRecord,
   type EntitySettings,
@@ -14,6 +13,7 @@ import { compileRule } from '../rules/compile.ts';
 import { DEFAULT_RULE_NAME, type Rule } from '../rules/rule.ts';
 import { refusal } from './refusal.ts';
 import { SERVICE_BUS_POINTS as POINTS } from './strict-points.ts';
+import { ENTITY_KIND } from '../entities/names.ts';
 
 const SIZES_MEGABYTES = [1, 2, 3, 4, 5, 10, 20, 40, 80].map((gigabytes) => gigabytes * 1024);
 const PARTITIONED_ENTITIES_MAX = 100;
@@ -116,6 +116,20 @@ function checkRules(strict: StrictMode, { path, rules }: Entity, before: readonl
   }
 }
 
+/** Groups a topic's subscriptions by whether they have one filter of a kind or several, so that only the latter are added up. */
+function byFilters(kind: FilterKind): RegistryIndex {
+  return {
+    kind: ENTITY_KIND,
+    groupOf({ key, value }) {
+      const count = filterCount((value as EntityRecord).rules, kind);
+      if (count === 0) return undefined;
+      return `${count === 1 ? 'one' : 'several'} ${splitSubscriptionPath(key)?.topic ?? ''}`;
+    },
+  };
+}
+
+const BY_FILTERS = { sql: byFilters('sql'), correlation: byFilters('correlation') } as const;
+
 function checkFilterCount(
   strict: StrictMode,
   registry: RegistryView,
@@ -124,10 +138,10 @@ function checkFilterCount(
 ): void {
   const topic = findEntity(registry, splitSubscriptionPath(path)?.topic ?? '');
   if (topic === undefined) return;
-  const count = subscriptionsOf(registry, topic).reduce(
-    (sum, { rules }) => sum + filterCount(rules, kind),
-    added,
-  );
+  const index = BY_FILTERS[kind];
+  let count = added + registry.countGroup(index, `one ${topic.key}`);
+  for (const { value } of registry.scanGroup<EntityRecord>(index, `several ${topic.key}`))
+    count += filterCount(value.rules, kind);
   const max = FILTERS_PER_TOPIC_MAX[kind];
   if (count > max)
     strict.hit(
@@ -138,7 +152,7 @@ function checkFilterCount(
     );
 }
 
-/** Counted once for each list, because every new filter adds up all subscriptions of its topic. */
+/** Counted once for each list, because every new filter adds up those of its topic. */
 const filterCounts = new WeakMap<readonly Rule[], Record<FilterKind, number>>();
 
 function filterCount(rules: readonly Rule[], kind: FilterKind): number {

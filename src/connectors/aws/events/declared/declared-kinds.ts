@@ -57,7 +57,8 @@ export function eventKinds(resources: ConnectorResources, services: EventsContex
       return {
         name: `${bus}/${name}`,
         state: ruleState(config, key, record),
-        links: withoutDefaultBus(links),
+        // An archive's rule is a part of the archive, which has the link to the bus.
+        links: record.archive === undefined ? withoutDefaultBus(links) : [],
         requireControl: (client) =>
           void requireNeeds(client, () => ruleNeeds(services, client, key, true), key),
       };

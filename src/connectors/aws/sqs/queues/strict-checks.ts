@@ -21,7 +21,8 @@ const RECENT_MAX = 10_000;
 
 /** Checks a queue's new `Policy` against AWS's quotas. */
 export function checkPolicyQuotas({ strict }: AwsContext, queue: string, policy: string | undefined): void {
-  for (const { Principal, Condition } of statementsOf(tryParseObject(policy ?? ''))) {
+  if (policy === undefined) return;
+  for (const { Principal, Condition } of statementsOf(tryParseObject(policy))) {
     const principals = valuesOf(Principal).flat().length;
     const conditions = valuesOf(Condition).flatMap(valuesOf).length;
     if (principals > PRINCIPALS_MAX || conditions > CONDITIONS_MAX)
