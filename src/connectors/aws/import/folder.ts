@@ -1,6 +1,6 @@
 // Finds the templates in a folder that the user has given.
 import { dirname, resolve } from 'node:path';
-import { markedFilesIn } from '../../kit/foreign-file.ts';
+import { markedFilesIn } from '../../../input/files/marked-files.ts';
 import { cdkTemplatesIn } from './cdk-output.ts';
 
 /** The section as YAML's top-level key, or in JSON. A template that another file holds as a string has neither. */

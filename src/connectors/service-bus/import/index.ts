@@ -1,7 +1,7 @@
 import { parseJson } from '../../../input/files/json.ts';
 import { ContentError } from '../../../input/files/problem.ts';
 import { FileError } from '../../../input/files/read-file.ts';
-import { markedFilesIn } from '../../kit/foreign-file.ts';
+import { markedFilesIn } from '../../../input/files/marked-files.ts';
 import type { ForeignFile, Importer } from '../../kit/importer.ts';
 import { isTable, type Table } from '../../../input/schemas/read.ts';
 import { importTemplate } from './arm/template.ts';
