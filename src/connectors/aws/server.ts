@@ -13,7 +13,7 @@ import { withOperations, type ConnectorResources } from '../kit/resources/resour
 import { Authentication } from './shared/access/authentication.ts';
 import type { AwsConfig } from './config/config.ts';
 import { declarationsOf } from './declared/declarations.ts';
-import { queueOperations } from './declared/queues.ts';
+import { queueOperations, queueSending } from './declared/queues.ts';
 import { subscriptionOperations, topicOperations } from './declared/topics.ts';
 import { eventAbilities } from './events/declared/declarations.ts';
 import { AwsEndpoint } from './endpoint.ts';
@@ -260,7 +260,7 @@ export class AwsServer implements ProtocolServer<Http1Server> {
     });
     const running = withOperations(stored, brokerErrorOf, {
       ...eventAbilities(this.#ownServices),
-      'sqs-queue': queueOperations(services),
+      'sqs-queue': { operations: queueOperations(services), ...queueSending(services) },
       'sns-topic': {
         operations: topicOperations(services),
         publish: (request) => this.#adminPublisher.publish(request),

@@ -14,8 +14,14 @@ import { openBroker } from '../../../src/core/broker.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/memory-journal.ts';
 import { startConnector } from '../../support/broker/access.ts';
+import { PolicyGate } from '../../../src/core/access/gatekeeper.ts';
+import { AccessPolicy } from '../../../src/core/access/policy.ts';
+import { ACCESSES, AccessDenied, NO_HOST, RESOURCE_KINDS } from '../../../src/core/access/resource.ts';
+import type { Actor } from '../../../src/connectors/kit/resources/resources.ts';
 
-const ACTOR = { client: BROKER_ITSELF, senderId: 'configuration' };
+const POLICY = new AccessPolicy([
+  { clientId: 'admin', channel: '.*', kinds: RESOURCE_KINDS, accesses: ACCESSES },
+]);
 
 const CONNECTORS = {
   aws: { group: 'aws', settings: { aws: { enable: true, port: 0, webhookAllow: 'loopback' } } },
@@ -34,10 +40,13 @@ type ConnectorName = keyof typeof CONNECTORS;
 export type Lists = Record<string, unknown[]>;
 export type Rig = Awaited<ReturnType<typeof startRig>>;
 
-export async function startRig(name: ConnectorName, overrides: ConfigOverrides = {}) {
+/** With `hasRules`, the user `admin` has every right, and no other has any. */
+export async function startRig(name: ConnectorName, overrides: ConfigOverrides = {}, hasRules = false) {
   const { group, settings } = CONNECTORS[name];
   const clock = new SystemClock();
   const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
+  const gate = new PolicyGate(broker, POLICY, undefined, 'off');
+  let actor: Actor = { client: BROKER_ITSELF, senderId: 'configuration' };
   const { code } = DESCRIPTORS.find((one) => one.name === name)!;
   const load = code.load.bind(code);
   let loadDeclared = (): DeclaredResources | Promise<DeclaredResources> | undefined => undefined;
@@ -55,7 +64,7 @@ export async function startRig(name: ConnectorName, overrides: ConfigOverrides =
   const { connector, addresses } = await startConnector(
     name,
     configFrom({ ...overrides, connectors: settings }),
-    { broker, clock, log: silentLog, version: '0.0.0' },
+    { broker, clock, log: silentLog, version: '0.0.0', ...(hasRules && { gate }) },
   );
   onTestFinished(async () => {
     await connector.drain(0);
@@ -79,19 +88,21 @@ export async function startRig(name: ConnectorName, overrides: ConfigOverrides =
     const later: Declaration[] = [];
     for (const one of all) {
       const exists = kind(one.kind).present(idOf(one)) !== undefined;
-      if (!exists) await kind(one.kind).create(ACTOR, one.withoutReferences ?? one.definition);
+      if (!exists) await kind(one.kind).create(actor, one.withoutReferences ?? one.definition);
       if (one.withoutReferences !== undefined) later.push(one);
       else if (exists && one.isImplied !== true)
-        await kind(one.kind).conform(ACTOR, idOf(one), one.definition);
+        await kind(one.kind).conform(actor, idOf(one), one.definition);
     }
-    for (const one of later) await kind(one.kind).conform(ACTOR, idOf(one), one.definition);
+    for (const one of later) await kind(one.kind).conform(actor, idOf(one), one.definition);
   }
 
   return {
     broker,
     port: addresses[0]!.port,
     wanted,
-    declare,
+    actAs(user: string) {
+      actor = { client: gate.clientOf(user, NO_HOST), senderId: user };
+    },
     /** Creates or conforms what the lists declare, and removes nothing. Returns each resource as it is then. */
     async apply(lists: Lists) {
       const all = await wanted(lists);
@@ -99,7 +110,7 @@ export async function startRig(name: ConnectorName, overrides: ConfigOverrides =
       return all.map((one) => ({ kind: one.kind, id: idOf(one), ...kind(one.kind).present(idOf(one))! }));
     },
     present: (one: string, id: string) => kind(one).present(id),
-    remove: (one: string, id: string, ifEmpty: boolean) => kind(one).remove(ACTOR, id, ifEmpty),
+    remove: (one: string, id: string, ifEmpty: boolean) => kind(one).remove(actor, id, ifEmpty),
     /** Delayed, so that none of the broker's workers takes it. */
     async hold(channel: ChannelName) {
       const [sent] = await broker.send(
@@ -121,7 +132,7 @@ export interface Edit {
   readonly title: string;
   readonly full: Lists;
   readonly bare: Lists;
-  read(rig: Rig): Promise<unknown>;
+  readonly read: (rig: Rig) => Promise<unknown>;
 }
 
 /** Each edit, made in both directions, gives what a fresh creation gives. */
@@ -143,6 +154,25 @@ export function testEdits(name: ConnectorName, edits: readonly Edit[]): void {
     await first.apply(bare);
     await second.apply(full);
     expect(changes.flatMap(({ mock }) => mock.calls)).toEqual([]);
+  });
+
+  it.for(edits)('changes and removes $title only for a user with the rights', async ({ full, bare }) => {
+    const rig = await startRig(name, {}, true);
+    rig.actAs('admin');
+    const bareStates = statesOf(await rig.apply(bare));
+    const resources = await rig.apply(full);
+    rig.actAs('stranger');
+    await expect(rig.apply(bare)).rejects.toBeInstanceOf(AccessDenied);
+    for (const { kind, id, state } of resources) {
+      await expect(rig.remove(kind, id, false)).rejects.toBeInstanceOf(AccessDenied);
+      expect(rig.present(kind, id)?.state).toEqual(state);
+    }
+    rig.actAs('admin');
+    expect(statesOf(await rig.apply(bare))).toEqual(bareStates);
+    for (const { kind, id } of resources.toReversed()) {
+      await rig.remove(kind, id, true);
+      expect(rig.present(kind, id)).toBeUndefined();
+    }
   });
 }
 

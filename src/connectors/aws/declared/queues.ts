@@ -30,15 +30,12 @@ import type { ConformingOperations } from '../shared/calls/conforming.ts';
 import { replaceQueue } from '../sqs/queues/replace-queue.ts';
 import { withArns } from './short-names.ts';
 
-/** Creates, updates, deletes and sends to SQS queues through the SQS operations. */
-export function queueOperations(services: QueueContext): Pick<
-  ResourceCollection,
-  'publish' | 'preview' | 'takesDelay'
-> & { readonly operations: ConformingOperations<DeclaredQueue> } {
+/** Creates, updates and deletes SQS queues through the SQS operations. */
+export function queueOperations(services: QueueContext): ConformingOperations<DeclaredQueue> {
   const { config } = services;
   const runIn = (key: string): Run<QueueContext> => runnerOf(servicesOfKey(services, key), 'sqs');
   const idOf = (queue: DeclaredQueue): string => keyOf(config, queue.name, queue);
-  const operations: ConformingOperations<DeclaredQueue> = {
+  return {
     schema: declaredQueue,
     keyFields: ['name', 'region', 'accountId'],
     idOf,
@@ -72,8 +69,13 @@ export function queueOperations(services: QueueContext): Pick<
     delete: (actor, { id }, ifEmpty = false) =>
       runIn(id)(actor, queueDeletion(ifEmpty), { QueueUrl: nameOfKey(id) }),
   };
+}
+
+/** Sends to SQS queues through SendMessage. */
+export function queueSending(
+  services: QueueContext,
+): Pick<ResourceCollection, 'publish' | 'preview' | 'takesDelay'> {
   return {
-    operations,
     takesDelay: true,
     preview: async ({ resource: { id, channel }, senderId }, message) => {
       try {
@@ -97,7 +99,7 @@ export function queueOperations(services: QueueContext): Pick<
             QueueUrl: nameOfKey(resource.id),
             ...inputFor(services, { id: resource.id, senderId: actor.senderId }, message),
           };
-          const sent = await runIn(resource.id)(actor, sendMessage, input);
+          const sent = await runnerOf(servicesOfKey(services, resource.id), 'sqs')(actor, sendMessage, input);
           return (sent as { readonly MessageId: string }).MessageId;
         },
         brokerErrorOf,

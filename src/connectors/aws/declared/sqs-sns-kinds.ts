@@ -34,7 +34,7 @@ export function sqsAndSnsKinds(resources: ConnectorResources, services: SnsConte
   };
   return [
     collectionKind(resources, 'sqs-queue', {
-      ...queueOperations(services).operations,
+      ...queueOperations(services),
       present({ id: key }) {
         const queue = queues.find(key);
         if (queue === undefined) return {};

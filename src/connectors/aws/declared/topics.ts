@@ -31,6 +31,7 @@ import { placeOf } from '../sns/subscriptions/update-subscription.ts';
 import { replaceTopic } from '../sns/topics/replace-topic.ts';
 import { topicDeletion } from '../sns/topics/topic-deletion.ts';
 import { withArns } from './short-names.ts';
+import type { AwsConfig } from '../config/config.ts';
 
 type Attributes = Readonly<Record<string, string>>;
 
@@ -90,30 +91,17 @@ export function subscriptionOperations(services: SnsContext): ConformingOperatio
   const { config, topics } = services;
   const attributesOf = ({ topic: key, attributes }: SubscriptionDefinition): Attributes =>
     withArns({ config, service: 'sns', key }, attributes);
-  const endpointOf = (definition: SubscriptionDefinition): { protocol: string; endpoint: string } => {
-    const { topic, queue, url = '', function: name } = definition;
-    if (name !== undefined)
-      return {
-        protocol: LAMBDA,
-        endpoint: functionNameOfArn(name) === undefined ? functionArn(config, name) : name,
-      };
-    if (queue === undefined) return { protocol: url.startsWith('https:') ? 'https' : 'http', endpoint: url };
-    return {
-      protocol: 'sqs',
-      endpoint: queue.startsWith('arn:') ? queue : queueArn(config, prefixOfKey(topic) + queue),
-    };
-  };
   return {
     schema: subscriptionDefinition,
     keyFields: ['topic', 'queue', 'url', 'function'],
     idOf(definition) {
       const { topic } = definition;
-      const { protocol, endpoint } = endpointOf(definition);
+      const { protocol, endpoint } = endpointOf(config, definition);
       const queueKey = storedQueueKey(configOfKey(config, topic), endpoint);
       return topics.findByEndpoint({ topic, protocol, endpoint, queueKey })?.key;
     },
     create(actor, definition) {
-      const { protocol: Protocol, endpoint: Endpoint } = endpointOf(definition);
+      const { protocol: Protocol, endpoint: Endpoint } = endpointOf(config, definition);
       const TopicArn = topicArn(config, definition.topic);
       return runIn(services, definition.topic)(actor, subscribe, {
         TopicArn,
@@ -162,6 +150,23 @@ export function subscriptionOperations(services: SnsContext): ConformingOperatio
       const deletion = onlyIfEmpty(unsubscribe, (channel) => ifEmpty && channel === deliveryChannel(id));
       return runIn(services, id)(actor, deletion, { SubscriptionArn: topicArn(config, id) });
     },
+  };
+}
+
+function endpointOf(
+  config: AwsConfig,
+  definition: SubscriptionDefinition,
+): { protocol: string; endpoint: string } {
+  const { topic, queue, url = '', function: name } = definition;
+  if (name !== undefined)
+    return {
+      protocol: LAMBDA,
+      endpoint: functionNameOfArn(name) === undefined ? functionArn(config, name) : name,
+    };
+  if (queue === undefined) return { protocol: url.startsWith('https:') ? 'https' : 'http', endpoint: url };
+  return {
+    protocol: 'sqs',
+    endpoint: queue.startsWith('arn:') ? queue : queueArn(config, prefixOfKey(topic) + queue),
   };
 }
 

@@ -29,6 +29,7 @@ export function withoutDefaultBus(links: readonly ResourceLink[]): readonly Reso
 export function eventKinds(resources: ConnectorResources, services: EventsContext): readonly DeclaredKind[] {
   const { broker, config } = services;
   const operations = eventOperations(services);
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
   const kindOf = <T>(
     kind: keyof typeof operations,
     registryKind: string,
