@@ -148,7 +148,7 @@ export class HandshakeQueue implements WebhookQueue {
         contentType: undefined,
         raw: false,
       }),
-      body: handshakeText(this.#services, withBoundPort(handshake, this.#services.origin())),
+      body: handshakeText(this.#services, handshake),
     };
   }
 
@@ -161,16 +161,6 @@ export class HandshakeQueue implements WebhookQueue {
   deadLetter(): undefined {
     return undefined;
   }
-}
-
-/** A declared subscription may be created before the system has chosen the port, and its links then have port 0. */
-function withBoundPort(handshake: Handshake, origin: string): Handshake {
-  if (!handshake.origin.endsWith(':0')) return handshake;
-  return {
-    ...handshake,
-    origin,
-    subscribeUrl: origin + handshake.subscribeUrl.slice(handshake.origin.length),
-  };
 }
 
 function read({ message }: Delivery): Handshake | undefined {
