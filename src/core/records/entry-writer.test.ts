@@ -1,10 +1,21 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ENTRY_HEADER_BYTES } from '../ports/journal.ts';
-import { EntryWriter } from './entry-writer.ts';
+import { ARENA_BYTES, EntryWriter } from './entry-writer.ts';
 import { LiveExtents } from './live-extents.ts';
 
 describe('entry writer', () => {
+  it.each(['take', 'abandon'] as const)('keeps no buffer of a very large entry after %s', (end) => {
+    const w = new EntryWriter();
+    w.begin(0);
+    w.bytes(new Uint8Array(4 * ARENA_BYTES));
+    w[end]();
+    expect(w.buffer.length).toBeLessThanOrEqual(ARENA_BYTES);
+    w.begin(1);
+    w.u8(7);
+    expect([...w.take().subarray(ENTRY_HEADER_BYTES)]).toEqual([7]);
+  });
+
   it('builds entries whose bytes stay, whatever is written afterwards', async () => {
     await fc.assert(
       fc.property(

@@ -6,6 +6,7 @@ export const ARENA_BYTES = 1024 * 1024;
 /** Arenas start small and grow by a factor, because many brokers are short-lived and write little. */
 const FIRST_ARENA_BYTES = 64 * 1024;
 const ARENA_GROWTH = 4;
+const KEPT_ARENA_BYTES_MAX = 2 * ARENA_BYTES;
 
 /** Allocates the next arena. The caller writes no more entries to `former`. */
 export type ArenaSource = (bytes: number, former: Buffer) => Buffer;
@@ -65,8 +66,10 @@ export class EntryWriter extends ByteWriter {
 
   /** Ends the entry and returns its header space and payload. The caller owns these bytes from now on. */
   take(): Uint8Array {
+    const entry = this.buffer.subarray(this.#start, this.length);
     this.#open = false;
-    return this.buffer.subarray(this.#start, this.length);
+    this.#leaveOversized();
+    return entry;
   }
 
   /**
@@ -90,6 +93,14 @@ export class EntryWriter extends ByteWriter {
   abandon(): void {
     this.#open = false;
     this.length = this.#start;
+    this.#leaveOversized();
+  }
+
+  /** The arena of a very large entry would otherwise stay in memory, uncharged, until later entries have filled it. */
+  #leaveOversized(): void {
+    if (this.buffer.length <= KEPT_ARENA_BYTES_MAX) return;
+    this.#arena(0);
+    this.#start = 0;
   }
 
   override reserve(count: number): void {

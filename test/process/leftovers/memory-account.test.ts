@@ -6,10 +6,12 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { spawnBroker, type BrokerProcess } from '../../support/broker/process.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { thinned } from '../../support/harness/switches.ts';
+import { table } from '../../support/protocol-helpers/amqp-frames.ts';
 import { RawAmqp } from '../../support/protocol-helpers/raw-amqp.ts';
 import { RawStomp } from '../../support/protocol-helpers/raw-stomp.ts';
 import type { Client } from '../../support/uniform-clients/client.ts';
 import { PROTOCOLS } from '../../support/uniform-clients/index.ts';
+import { native } from '../../support/uniform-clients/native.ts';
 
 const MIB = 2 ** 20;
 /** The account's sizes of objects are estimates. */
@@ -102,14 +104,28 @@ describe.skipIf(process.platform === 'win32')('the memory account', { timeout: 1
     });
   });
 
+  it('covers a native batch of 12 MB', async () => {
+    const client = await native.connect(broker);
+    onTestFinished(() => client.cut());
+    await expectCharged((name, count) =>
+      client.send(
+        name,
+        Array.from({ length: count }, () => ({ body: LARGE })),
+      ),
+    );
+  });
+
   /** Each small thing is followed by traffic that is not kept, so that each could pin another buffer. */
   const KEPT_BETWEEN_TRAFFIC: Record<string, Load> = {
     async "AMQP's messages that are not durable"(name, count) {
       const client = await openAmqp();
       await client.declare(name);
+      // These messages are stored in the same way, and fill a pooled buffer before they are dropped.
+      await client.declare(`${name}-passing`, { arguments: table({ 'x-max-length': 1 }) });
       for (let i = 0; i < count; i++) {
         client.publish(name, 'small');
-        for (let n = 0; n < 3; n++) client.publish('', LARGE.slice(20_000), { exchange: 'amq.fanout' });
+        for (let n = 0; n < 16; n++) client.publish(`${name}-passing`, LARGE.slice(-3900));
+        client.publish('', LARGE, { exchange: 'amq.fanout' });
       }
       await client.declare(name, { passive: true });
     },
