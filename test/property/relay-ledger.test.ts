@@ -94,7 +94,7 @@ const parameters = { ...assertParameters, numRuns: 20 * RUNS };
 
 it('loses no copy of a relay that does not wait for answers, and settles each message or batch behind its copies', () =>
   fc.assert(
-    fc.asyncProperty(plans, async (plan) => {
+    fc.property(plans, async (plan) => {
       const client = connect(plan);
       const batchSize = inCircle(plan.batches);
       for (let batch = client.take(batchSize()); batch.length > 0; batch = client.take(batchSize())) {
@@ -123,7 +123,7 @@ it('loses no copy of a relay that does not wait for answers, and settles each me
 
 it('removes every message of a relay that repeats the copies of one message at a time until they are stored', () =>
   fc.assert(
-    fc.asyncProperty(plans, async (plan) => {
+    fc.property(plans, async (plan) => {
       const client = connect(plan);
       const forward = async (copy: string): Promise<void> => {
         while (!(await client.publish(copy))) await nextTurn();

@@ -93,12 +93,12 @@ export class RoomGate {
       // Consumers may take this round's messages at once, so only the first message of a round finds a queue full.
       if (answers.length === 0) for (const queue of full) refusals.fullQueues.add(queue);
       if (full.length > 0 || refusals.ofRoute.size > 0) break;
-      const answer = Promise.withResolvers<void>();
+      const answer = Promise.withResolvers<undefined>();
       answers.push(answer.promise);
       this.#publish(message, (refusal) => {
         if (refusal !== undefined) refusals.ofRoute.set(routeOf(message), refusal);
         done(refusal);
-        answer.resolve();
+        answer.resolve(undefined);
       });
     }
     this.#waiting.splice(0, answers.length);

@@ -43,7 +43,9 @@ it.each([
   const path = `parameters/shovel/%2F/${name}`;
   const value = { 'src-uri': 'amqp://', 'dest-uri': 'amqp://', 'src-queue': source, 'dest-exchange': name };
   await call(server, 'PUT', path, { value });
-  onTestFinished(async () => void (await call(server, 'DELETE', path)));
+  onTestFinished(async () => {
+    await call(server, 'DELETE', path);
+  });
   await eventually(() => get(server, 'shovels')).toMatchObject([{ reason: expect.stringContaining('full') }]);
 
   const received = [await consume(full), await consume(other), await consume(dead)];
