@@ -29,6 +29,7 @@ export function withoutDefaultBus(links: readonly ResourceLink[]): readonly Reso
 export function eventKinds(resources: ConnectorResources, services: EventsContext): readonly DeclaredKind[] {
   const { broker, config } = services;
   const operations = eventOperations(services);
+  // eslint-disable-next-line @typescript-eslint/no-unnecessary-type-parameters -- as in `RegistryView`, the caller names the type of its records
   const kindOf = <T>(
     kind: keyof typeof operations,
     registryKind: string,
@@ -57,7 +58,8 @@ export function eventKinds(resources: ConnectorResources, services: EventsContex
       return {
         name: `${bus}/${name}`,
         state: ruleState(config, key, record),
-        links: withoutDefaultBus(links),
+        // An archive's rule is a part of the archive, which has the link to the bus.
+        links: record.archive === undefined ? withoutDefaultBus(links) : [],
         requireControl: (client) =>
           void requireNeeds(client, () => ruleNeeds(services, client, key, true), key),
       };
