@@ -64,8 +64,6 @@ export interface ConfigInput {
 export interface LoadedConfig extends Loaded<Config> {
   /** Every source of the configuration, with its own declarations. */
   readonly sources: readonly DeclarationSource[];
-  /** With several files, makes a message that begins with an entry's position, such as `triggers[7]`, name that entry's file. */
-  readonly withFile: (message: string) => string;
 }
 
 /** Loads the configuration. Precedence: flags, environment, files, imports, defaults. Rejects with ConfigError. */
@@ -138,7 +136,6 @@ export async function readConfig(input: ConfigInput): Promise<LoadedConfig> {
   return {
     ...loaded,
     warnings,
-    withFile,
     sources: declarationSources({ files, imports: imports?.sources ?? [], winnerOf }),
   };
 }

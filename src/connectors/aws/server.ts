@@ -3,8 +3,6 @@ import { warnOfStoredPolicies } from './sns/topics/data-protection-policy.ts';
 import type { Timer } from '../../base/clock.ts';
 import { browserGuard, type GetKind } from '../../transport/browser-guard/guard.ts';
 import type { ConnectorStatus, SavedResources } from '../kit/connector.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
-import { resourceSteps } from '../kit/resources/declarations.ts';
 import { publicHost } from '../../transport/net/certificate-hosts.ts';
 import { inOrder } from '../../transport/http/head-step.ts';
 import type { HttpExchange } from '../../transport/http1/exchange.ts';
@@ -12,7 +10,6 @@ import { DEFAULT_HTTP_LIMITS } from '../../transport/http1/limits.ts';
 import { withOperations, type ConnectorResources } from '../kit/resources/resources.ts';
 import { Authentication } from './shared/access/authentication.ts';
 import type { AwsConfig } from './config/config.ts';
-import { declarationsOf } from './declared/declarations.ts';
 import { queueOperations, queueSending } from './declared/queues.ts';
 import { subscriptionOperations, topicOperations } from './declared/topics.ts';
 import { eventAbilities } from './events/declared/declarations.ts';
@@ -183,15 +180,6 @@ export class AwsServer implements ProtocolServer<Http1Server> {
 
   async takeOver(): Promise<void> {
     await this.#endpoint.routing?.takeOver();
-  }
-
-  async declarations(): Promise<readonly DeclarationStep[]> {
-    const { beforeListening, afterListening } = declarationsOf(this.#services.config);
-    const resources = await this.loadResources();
-    return [
-      ...resourceSteps(resources, beforeListening),
-      ...resourceSteps(resources, afterListening).map((step) => ({ ...step, needsPorts: true as const })),
-    ];
   }
 
   async declared(): Promise<DeclaredResources> {

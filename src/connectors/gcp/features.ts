@@ -1,6 +1,5 @@
 import type { Log } from '../../base/log.ts';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.ts';
-import { schemaSteps } from './declared/declared-schemas.ts';
 import { keyPages } from './push/key-pages.ts';
 import { checkPush, isPush } from './push/push-endpoint.ts';
 import { TokenSigner } from './push/token-signer.ts';
@@ -16,7 +15,6 @@ import { checkTransforms } from './transforms/transform-check.ts';
 import { transformDelivered, transformPublished } from './transforms/transform-steps.ts';
 import { unaryHandlers } from './requests/unary.ts';
 import { checkSubscriptionStrictly, checkTopicStrictly } from './strict/resource-rules.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
 import type { RelaxedSettings } from '../kit/relaxed-settings.ts';
 import { type PushContext, PushSender } from './push/push-sender.ts';
 import { OutgoingHttp } from '../../transport/outgoing/http-client.ts';
@@ -62,10 +60,6 @@ export class Features {
       validatePublished(this.#schemas, catalog.projects, services.strict),
     );
     extensions.deliverySteps.push(transformDelivered(this.#sandbox));
-  }
-
-  schemaSteps(services: GcpServices): readonly DeclarationStep[] {
-    return schemaSteps({ ...services, schemas: this.#schemas });
   }
 
   withSchemas(services: GcpServices): SchemaServices {

@@ -1,8 +1,6 @@
 import { isIdentified, WITHOUT_RULES, type Authority } from '../../core/access/authority.ts';
 import type { DescFile, DescService } from '@bufbuild/protobuf';
 import type { ConnectorStatus, MetricFamily, SavedResources } from '../kit/connector.ts';
-import type { DeclarationStep } from '../kit/declaration-steps.ts';
-import { resourceSteps } from '../kit/resources/declarations.ts';
 import { GrpcConnections } from '../../transport/grpc/connections.ts';
 import { reflectedFiles, reflectionHandlers, reflectionService } from '../../transport/grpc/reflection.ts';
 import type { ServiceHandlers } from '../../transport/grpc/service-calls.ts';
@@ -16,7 +14,7 @@ import { RoutedCalls } from '../kit/forwarding/grpc/index.ts';
 import { peerNameOf } from '../../transport/net/tls-gate.ts';
 import { requireAccess } from './requests/access.ts';
 import { GCP_LIMITS, type GcpConfig } from './config.ts';
-import { declarationsOf, runningResources } from './declared/resources.ts';
+import { runningResources } from './declared/resources.ts';
 import { emulatorControls } from './emulator/controls.ts';
 import { statusOf, STREAM_CLOSED } from './errors.ts';
 import { noExtensions } from './extensions.ts';
@@ -253,13 +251,6 @@ class GcpServer implements ProtocolServer<GrpcConnections> {
   #servicesOf(client: Authority): GcpServices {
     if (!isIdentified(client) || !this.#context.clients.hasRules) return this.#services;
     return { ...this.#services, broker: client.broker, brokerWithFaults: client.broker, client };
-  }
-
-  async declarations(): Promise<readonly DeclarationStep[]> {
-    return [
-      ...this.#features.schemaSteps(this.#services),
-      ...resourceSteps(await this.loadResources(), declarationsOf(this.#services.config)),
-    ];
   }
 
   async declared(): Promise<DeclaredResources> {

@@ -19,12 +19,11 @@ import { forwardingLoops } from './publishing/forwarding-loops.ts';
 import { Publisher } from './publishing/publisher.ts';
 import { Router } from './publishing/router.ts';
 import { SendCounts } from './publishing/send-counts.ts';
-import { declarationsOf, runningResources } from './resources/operations.ts';
+import { runningResources } from './resources/operations.ts';
 import { openAmqpSession } from './session/amqp-session.ts';
 import { newCounters } from './shared.ts';
 import { viewOf } from './tracing/view.ts';
 import { PromisedSequences } from './transactions/promised-sequences.ts';
-import { resourceSteps } from '../kit/resources/declarations.ts';
 import { FAULT_ERRORS } from './errors.ts';
 import { declaredResources } from './resources/declared-kinds.ts';
 
@@ -76,7 +75,6 @@ function createServer(config: ServiceBusConfig, context: ServerContext): Protoco
       routers: { [DEAD_LETTER_SCHEME]: deadLetterRouter(context.strict) },
     },
     loadResources: async () => resources,
-    declarations: () => resourceSteps(resources, declarationsOf(config)),
     declared: () => declaredResources(resources, context, entities),
     restore: async () => forwarding.start(),
     takePublishCounts: () => sendCounts.take(),

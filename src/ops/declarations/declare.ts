@@ -8,7 +8,8 @@ import { invalidArgument } from '../../core/errors.ts';
 import { claimOf, IMPLIED, keyOf, LEFT_OVER } from './marks.ts';
 import { MissingLinks } from './references.ts';
 import type { Run } from './run.ts';
-import { changesBetween, isSameState } from './states.ts';
+import { isSameState } from '../../connectors/kit/declared/states.ts';
+import { changesBetween } from './states.ts';
 import type { Item } from './survey.ts';
 import { placeOf, type Step } from './types.ts';
 

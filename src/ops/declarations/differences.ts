@@ -3,28 +3,15 @@ import { inSlices } from '../../base/slices.ts';
 import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
 import type { Present } from '../../connectors/kit/declared/declared-kinds.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
-import type { StandingCode } from '../problems/codes.ts';
 import { Kinds } from './kinds.ts';
 import type { Leader } from './leader.ts';
 import { allMarks, declaringFiles, IMPLIED, type Mark } from './marks.ts';
 import { changesBetween } from './states.ts';
 import { describeValue } from './step-text.ts';
-import { ENVIRONMENT } from './types.ts';
+import { ENVIRONMENT, type Difference } from './types.ts';
 
 const DIFFERENCES_MAX = 100;
 const FIELDS_NAMED_MAX = 3;
-
-export interface Difference {
-  readonly code: StandingCode;
-  readonly message: string;
-  /** Absent for one that concerns a whole file. It has no id if it is gone. */
-  readonly resource?: {
-    readonly kind: string;
-    readonly id?: string;
-    readonly type: string;
-    readonly name: string;
-  };
-}
 
 /** The first few that the client may see. While declarations are being applied, a difference is none yet. */
 export async function findDifferences(

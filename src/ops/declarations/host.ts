@@ -3,6 +3,7 @@ import type { Clock, Timer } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
 import type { Log } from '../../base/log.ts';
 import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
+import type { Client } from '../../core/access/gatekeeper.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
 import type { Json } from '../api/responses/json.ts';
@@ -10,8 +11,21 @@ import { encodeLists, type EncodedLists } from './encoded-lists.ts';
 import type { Leader } from './leader.ts';
 import { FILE_KIND } from './marks.ts';
 import type { Applied } from './reconciler.ts';
-import { CONFIGURATIONS, type ConfigurationCall, type OfferAnswer, type RunCall } from './services.ts';
-import { NOTHING_APPLIED, RETRY_MS, type LedBroker, type NodeConfiguration, type Skipped } from './types.ts';
+import {
+  CONFIGURATIONS,
+  type ConfigurationCall,
+  type DeclarationAdmin,
+  type OfferAnswer,
+  type RunCall,
+} from './services.ts';
+import {
+  NOTHING_APPLIED,
+  RETRY_MS,
+  type Difference,
+  type LedBroker,
+  type NodeConfiguration,
+  type Skipped,
+} from './types.ts';
 import type { NodeVersions } from './versions.ts';
 
 export interface HostParts {
@@ -32,7 +46,7 @@ export interface ClusterRole {
   readonly onSkippedChange: () => void;
 }
 
-export class DeclarationHost {
+export class DeclarationHost implements DeclarationAdmin {
   cluster: ClusterRole | undefined;
   readonly #parts: HostParts;
   #configuration: NodeConfiguration = { versions: [], readAt: 0 };
@@ -96,17 +110,17 @@ export class DeclarationHost {
     if (this.#broker !== undefined) await this.lead(this.#broker);
   }
 
-  /** Answers `polymq plan` and `apply`. */
   async run(call: RunCall): Promise<Json<'DeclarationRun'>> {
     if (!this.#hasStarted) throw notLeading();
     return (await this.#load()).runs.answer(call);
   }
 
-  /** The leader's part, unless nothing has ever been declared or this node does not lead. */
-  async leader(): Promise<Leader | undefined> {
+  async differences(client: Client, hasText: (name: string) => boolean): Promise<readonly Difference[]> {
     const isUsed =
       (this.#broker?.live.broker.registry.count(FILE_KIND) ?? 0) > 0 || this.#leader !== undefined;
-    return this.#hasStarted && isUsed ? this.#load() : undefined;
+    if (!this.#hasStarted || !isUsed) return [];
+    const [{ findDifferences }, leader] = await Promise.all([import('./differences.ts'), this.#load()]);
+    return findDifferences(leader, client, hasText);
   }
 
   /** Resolves when nothing is being applied any more. */

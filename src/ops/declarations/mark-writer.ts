@@ -1,7 +1,7 @@
 import type { Broker } from '../../core/broker-api.ts';
 import type { Change } from '../../core/registry/types.ts';
 import { MARK_KIND, markOf, type Mark } from './marks.ts';
-import { isSameState } from './states.ts';
+import { isSameState } from '../../connectors/kit/declared/states.ts';
 
 const MARKS_PER_WRITE = 200;
 

@@ -1,10 +1,10 @@
 // Follows the links between resources: to those that a declaration needs, and from those that need one which is to go.
 import { inSlices } from '../../base/slices.ts';
-import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
-import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
+import type { ResourceCollection, ResourceLink } from '../../connectors/kit/resources/resources.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
-import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
+import { isVisible, type ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
 import { isInternalSubscription } from '../resources/graph.ts';
+import { protocolOf } from '../resources/view.ts';
 import type { Kinds } from './kinds.ts';
 import { keyOf } from './marks.ts';
 import type { Target } from './types.ts';
@@ -46,42 +46,49 @@ export class MissingLinks {
   }
 }
 
-/** The resources of a broker that link to those of each kind. It reads them once for each kind, when first asked. */
+/** The resources of a broker that link to others. It reads each kind of them once, when that is first needed. */
 export class Dependents {
   readonly #live: Target;
+  readonly #kinds: Kinds;
+  /** By the dependents' kind, and then by the key of the resource to which they link. */
   readonly #byKind = new Map<string, Promise<ReadonlyMap<string, readonly Dependent[]>>>();
   #manager: Promise<ResourceManager> | undefined;
 
-  constructor(live: Target) {
+  constructor(live: Target, kinds: Kinds) {
     this.#live = live;
+    this.#kinds = kinds;
   }
 
-  async of({ kind, id }: { readonly kind: string; readonly id: string }): Promise<readonly Dependent[]> {
-    return (await this.#byKind.getOrInsertComputed(kind, () => this.#read(kind))).get(id) ?? [];
-  }
-
-  async #read(kind: string): Promise<ReadonlyMap<string, readonly Dependent[]>> {
+  async of(resource: { readonly kind: string; readonly id: string }): Promise<readonly Dependent[]> {
     const manager = await (this.#manager ??= this.#live.openResources());
-    const byId = new Map<string, Dependent[]>();
-    const add = (resource: Resource | undefined): void => {
+    const group = this.#kinds.get(resource.kind).group;
+    // Within a protocol, a kind that no file can declare is a part that goes with its whole, or a reader that only keeps offsets.
+    const mayLink = ({ kind, description }: ResourceCollection): boolean =>
+      this.#kinds.find(kind)?.group === group ||
+      (protocolOf(kind) !== protocolOf(resource.kind) && description.linksTo.includes(resource.kind));
+    const found: (readonly Dependent[])[] = [];
+    for (const collection of manager.kinds.map((kind) => manager.collection(kind)).filter(mayLink)) {
+      const byTarget = await this.#byKind.getOrInsertComputed(collection.kind, () => this.#read(collection));
+      found.push(byTarget.get(keyOf(resource)) ?? []);
+    }
+    return found.flat();
+  }
+
+  async #read(collection: ResourceCollection): Promise<ReadonlyMap<string, readonly Dependent[]>> {
+    const byTarget = new Map<string, Dependent[]>();
+    await inSlices(collection.each?.() ?? collection.list(''), (resource) => {
       // A route's own subscription goes with the route, which links to the same source.
       if (resource === undefined || isInternalSubscription(resource)) return;
-      for (const link of (resource.routing?.() ?? resource.describe()).links)
-        if (link.kind === kind)
-          byId.getOrInsert(link.id, []).push({
-            kind: resource.kind,
-            id: resource.id,
-            relation: link.relation,
-            label: `${resource.type} '${resource.name}'`,
-            isVisibleTo: (client) => isVisible(resource, client),
-          });
-    };
-    for (const collection of manager.kinds.map((one) => manager.collection(one))) {
-      const { linksTo, isNested = false, role } = collection.description;
-      // A part goes with its whole, and a reader only keeps offsets.
-      if (linksTo.includes(kind) && !isNested && role !== 'reader')
-        await inSlices(collection.each?.() ?? collection.list(''), add);
-    }
-    return byId;
+      const present = this.#kinds.present(resource);
+      for (const link of (present ?? resource.routing?.() ?? resource.describe()).links)
+        byTarget.getOrInsert(keyOf(link), []).push({
+          kind: resource.kind,
+          id: resource.id,
+          relation: link.relation,
+          label: `${resource.type} '${present?.name ?? resource.name}'`,
+          isVisibleTo: (client) => isVisible(resource, client),
+        });
+    });
+    return byTarget;
   }
 }

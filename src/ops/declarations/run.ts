@@ -57,7 +57,7 @@ export class Run implements Outcome {
     this.parts = parts;
     this.actor = { client: parts.client.withoutChangeNotes(), senderId: parts.senderId };
     this.refusals = [...parts.survey.refusals];
-    this.#dependents = new Dependents(parts.live);
+    this.#dependents = new Dependents(parts.live, parts.survey.kinds);
   }
 
   /** Call it before each step. It lets other work run. */

@@ -1,9 +1,10 @@
+import type { Client } from '../../core/access/gatekeeper.ts';
 import { json } from '../../core/ports/service-codecs.ts';
 import { declareService, type Call } from '../../core/ports/services.ts';
 import type { Json } from '../api/responses/json.ts';
 import type { Caller } from '../resources/types.ts';
 import type { EncodedLists } from './encoded-lists.ts';
-import type { DeclarationFile } from './types.ts';
+import type { DeclarationFile, Difference } from './types.ts';
 import type { NodeVersions, VersionedFile } from './versions.ts';
 
 /** How long a node may take to answer, and to apply another's files. */
@@ -19,6 +20,14 @@ export interface RunRequest {
 }
 
 export type RunCall = readonly [Caller, RunRequest | { readonly do: 'poll'; readonly id: string }];
+
+/** What the admin API needs of declarations on the controller's leader. */
+export interface DeclarationAdmin {
+  /** Answers `polymq plan` and `apply`. */
+  run(call: RunCall): Promise<Json<'DeclarationRun'>>;
+  /** The differences that the client may see, of resources with a matching name. A node that does not lead knows none. */
+  differences(client: Client, hasText: (name: string) => boolean): Promise<readonly Difference[]>;
+}
 
 /** Begins `polymq plan` or `apply` on the controller's leader, or waits for its result. */
 export const DECLARATION_RUNS = declareService<Call<RunCall, Json<'DeclarationRun'>>>({

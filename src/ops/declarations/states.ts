@@ -1,6 +1,7 @@
 // Compares definitions and states as JSON, whatever the order of their keys.
 import { hash } from 'node:crypto';
 import { stringifyMember } from '../../base/exact-json.ts';
+import { isSameState } from '../../connectors/kit/declared/states.ts';
 import { isTable } from '../../input/schemas/read.ts';
 import type { Step } from './types.ts';
 
@@ -10,18 +11,6 @@ export type FieldChange = NonNullable<Step['changes']>[number];
 
 export function digestOf(value: unknown): string {
   return hash('sha256', canonicalText({ value }, 'value'), 'base64url').slice(0, DIGEST_CHARS);
-}
-
-/** A state is compared as the store keeps it, so a number has only the digits that a float can hold. */
-export function isSameState(a: unknown, b: unknown): boolean {
-  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
-  if (Array.isArray(a) !== Array.isArray(b)) return false;
-  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>];
-  return (
-    Object.keys(left).every((key) =>
-      isSameState(left[key], Object.hasOwn(right, key) ? right[key] : undefined),
-    ) && Object.keys(right).every((key) => Object.hasOwn(left, key) || right[key] === undefined)
-  );
 }
 
 /** The fields that differ, each by its path. A list is one field. */

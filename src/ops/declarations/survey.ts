@@ -4,7 +4,8 @@ import type { Declaration } from '../../connectors/kit/declared/declared-kinds.t
 import { describeError } from '../../core/errors.ts';
 import { Kinds } from './kinds.ts';
 import { allMarks, claimOf, IMPLIED, keyOf, markOf, type Mark } from './marks.ts';
-import { digestOf, isSameState } from './states.ts';
+import { isSameState } from '../../connectors/kit/declared/states.ts';
+import { digestOf } from './states.ts';
 import type { DeclarationFile, Refusal, Target } from './types.ts';
 
 /** One declaration of one file. */

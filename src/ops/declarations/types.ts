@@ -4,6 +4,7 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { Json } from '../api/responses/json.ts';
+import type { StandingCode } from '../problems/codes.ts';
 import type { NodeVersions, VersionedFile } from './versions.ts';
 
 /** The name of the source that the variables, the flags and a program's options make up. No file has it. */
@@ -103,4 +104,17 @@ export function summarize(refusals: readonly Refusal[]): string {
   const more = refusals.length - SUMMARIZED_MAX;
   const first = refusals.slice(0, SUMMARIZED_MAX).map(describeRefusal);
   return [...first, ...(more > 0 ? [`and ${more} more`] : [])].join('; ');
+}
+
+/** A way in which the broker is not as its files declare. */
+export interface Difference {
+  readonly code: StandingCode;
+  readonly message: string;
+  /** Absent for one that concerns a whole file. It has no id if it is gone. */
+  readonly resource?: {
+    readonly kind: string;
+    readonly id?: string;
+    readonly type: string;
+    readonly name: string;
+  };
 }

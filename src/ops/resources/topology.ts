@@ -74,10 +74,7 @@ async function declarationProblems(
   { parts, client }: ResourceView,
   search: string,
 ): Promise<Json<'Topology'>['declarationProblems']> {
-  const leader = await parts.declarations.leader();
-  if (leader === undefined) return [];
-  const { findDifferences } = await import('../declarations/differences.ts');
-  const differences = await findDifferences(leader, client, containsIgnoringCase(search));
+  const differences = await parts.declarations.differences(client, containsIgnoringCase(search));
   return differences.map((one) => ({ ...one, ...STANDING[one.code] }));
 }
 

@@ -4,7 +4,7 @@ import type { Definition } from '../../connectors/kit/resources/resources.ts';
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { Placement } from '../../core/ports/placement.ts';
-import type { DeclarationHost } from '../declarations/host.ts';
+import type { DeclarationAdmin } from '../declarations/services.ts';
 import type { MessageGroups } from '../groups/message-groups.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
 import type { ClusterFindings } from '../problems/monitor.ts';
@@ -20,7 +20,7 @@ export interface ResourceServiceParts {
   readonly protocols: ProtocolCatalog;
   readonly history: ClusterHistory;
   readonly groups: MessageGroups;
-  readonly declarations: Pick<DeclarationHost, 'run' | 'leader'>;
+  readonly declarations: DeclarationAdmin;
   readonly findings: () => Promise<ClusterFindings>;
   /** Message time. */
   readonly clock: Clock;

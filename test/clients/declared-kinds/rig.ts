@@ -1,14 +1,9 @@
 // One connector on a broker in memory, whose declared kinds are called directly.
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.ts';
-import { DESCRIPTORS } from '../../../src/app/serving/connectors.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { silentLog } from '../../../src/base/log.ts';
-import {
-  FixedFields,
-  type Declaration,
-  type DeclaredResources,
-} from '../../../src/connectors/kit/declared/declared-kinds.ts';
+import { FixedFields, type Declaration } from '../../../src/connectors/kit/declared/declared-kinds.ts';
 import { BROKER_ITSELF } from '../../../src/core/access/own-authority.ts';
 import { openBroker } from '../../../src/core/broker.ts';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
@@ -47,20 +42,6 @@ export async function startRig(name: ConnectorName, overrides: ConfigOverrides =
   const broker = await openBroker({ journal: new MemoryJournal(), clock, log: silentLog });
   const gate = new PolicyGate(broker, POLICY, undefined, 'off');
   let actor: Actor = { client: BROKER_ITSELF, senderId: 'configuration' };
-  const { code } = DESCRIPTORS.find((one) => one.name === name)!;
-  const load = code.load.bind(code);
-  let loadDeclared = (): DeclaredResources | Promise<DeclaredResources> | undefined => undefined;
-  vi.spyOn(code, 'load').mockImplementationOnce(async (...given) => {
-    const protocol = await load(...given);
-    return {
-      ...protocol,
-      createServer(context) {
-        const server = protocol.createServer(context);
-        loadDeclared = () => server.declared?.();
-        return server;
-      },
-    };
-  });
   const { connector, addresses } = await startConnector(
     name,
     configFrom({ ...overrides, connectors: settings }),
@@ -71,7 +52,7 @@ export async function startRig(name: ConnectorName, overrides: ConfigOverrides =
     await connector.stop();
     await broker.close();
   });
-  const declared = (await loadDeclared())!;
+  const declared = await connector.loadDeclared();
   const kind = (one: string) => declared.kinds.find((each) => each.kind === one)!;
 
   /** The declarations in the order of their kinds. */

@@ -14,7 +14,6 @@ import { configFrom } from '../../../src/app/read-config.ts';
 import type { Config } from '../../../src/app/settings.ts';
 import type { OwnBroker } from '../../../src/core/own-broker.ts';
 import { StrictMode } from '../../../src/core/strict/strict-mode.ts';
-import { applyOrFail } from '../../../src/connectors/kit/declaration-steps.ts';
 import { RelaxedSettings } from '../../../src/connectors/kit/relaxed-settings.ts';
 import { LOCAL_PLACEMENT } from '../../../src/core/ports/placement.ts';
 import { NodePorts } from '../../../src/app/serving/own-ports.ts';
@@ -48,7 +47,6 @@ export async function startConnector(
     {
       ...openAccess(host.broker),
       gate: new OpenGate(host.broker),
-      applyDeclarations: applyOrFail,
       credentialsOf: ({ login }) => new CredentialList(login?.listed(config) ?? []),
       ids: new SystemIds(),
       host: '127.0.0.1',
@@ -59,6 +57,7 @@ export async function startConnector(
     },
   );
   const addresses = await connector.start();
+  await connector.lead();
   await connector.loadResources();
   return { connector, addresses };
 }

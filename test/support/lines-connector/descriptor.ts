@@ -61,6 +61,7 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       ownedWith: { registryKind: 'lines.scroll', keyOf: (name) => name },
     },
   ],
+  declared: { keys: ['connectors.lines.boxes', 'connectors.lines.scrolls'] },
   runsOn: 'controller',
   code: {
     hasDeclarations: ({ connectors }) => connectors.lines.boxes.length + connectors.lines.scrolls.length > 0,
@@ -68,7 +69,7 @@ export const linesDescriptor: ConnectorDescriptor<typeof settings> = {
       max: connectors.lines.connectionsMax,
       variable: 'CONNECTORS_LINES_CONNECTIONS_MAX',
     }),
-    load: async ({ connectors }) => (await import('./protocol.ts')).linesProtocol(connectors.lines),
+    load: async () => (await import('./protocol.ts')).linesProtocol(),
   },
   loadStored: async () => (await import('./stored.ts')).stored,
 };

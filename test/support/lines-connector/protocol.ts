@@ -1,6 +1,7 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.ts';
 import { attributeTags } from '../../../src/connectors/kit/portable/message.ts';
-import { resourceSteps, declarationsIn } from '../../../src/connectors/kit/resources/declarations.ts';
+import { collectionKind } from '../../../src/connectors/kit/declared/collection-kinds.ts';
+import { declarationsIn, listsAt } from '../../../src/connectors/kit/declared/declared-kinds.ts';
 import type { HostedProtocol } from '../../../src/connectors/kit/hosting/protocol.ts';
 import {
   publishEach,
@@ -34,7 +35,7 @@ const HOOKS: CoreHooks = {
   routers: {},
 };
 
-export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
+export function linesProtocol(): HostedProtocol<Counters> {
   return {
     createServer({ ownBroker }) {
       const counters = { requests_total: 0 };
@@ -45,11 +46,22 @@ export function linesProtocol(config: LinesConfig): HostedProtocol<Counters> {
       return {
         hooks: HOOKS,
         loadResources: async () => resources,
-        declarations: () =>
-          resourceSteps(resources, [
-            ...declarationsIn('connectors.lines.boxes', 'lines-box', config.boxes),
-            ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', config.scrolls),
-          ]),
+        declared: () => ({
+          kinds: [
+            collectionKind(resources, 'lines-box', {
+              conform: async (actor, id, box) =>
+                boxOperations(ownBroker).update?.(actor, id, { note: '', ...box } as Box),
+            }),
+            collectionKind(resources, 'lines-scroll', { conform: async () => undefined }),
+          ],
+          wanted(lists) {
+            const list = listsAt<LinesConfig>(lists, 'connectors.lines');
+            return [
+              ...declarationsIn('connectors.lines.boxes', 'lines-box', list('boxes')),
+              ...declarationsIn('connectors.lines.scrolls', 'lines-scroll', list('scrolls')),
+            ];
+          },
+        }),
         shared: counters,
         status: () => ({ counters: { ...counters } }),
         clear: () => undefined,

@@ -1,8 +1,5 @@
 import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import { withOperations, type ConnectorResources } from '../../kit/resources/resources.ts';
-import type { GcpConfig } from '../config.ts';
-import { projectDeclarations } from '../emulator/projects.ts';
 import { brokerErrorOf } from '../errors.ts';
 import { portableWriter, readPortable } from '../messages/portable.ts';
 import { publishForAdmin } from '../publisher/admin-publish.ts';
@@ -12,14 +9,6 @@ import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts
 import { SUBSCRIPTION_KIND, TOPIC_KIND } from '../registry/records.ts';
 import { SUBSCRIPTIONS, TOPICS, type ServicesOf } from './definitions.ts';
 import { operationsOf } from './operations.ts';
-
-export function declarationsOf({ topics, subscriptions, projects }: GcpConfig): readonly Declaration[] {
-  return [
-    ...declarationsIn('connectors.pubSub.topics', 'pubsub-topic', topics),
-    ...declarationsIn('connectors.pubSub.subscriptions', 'pubsub-subscription', subscriptions),
-    ...projects.flatMap(projectDeclarations).map((one) => ({ ...one, onlyIfMissing: true })),
-  ];
-}
 
 /** The resources of the running connector. `servicesOf` gives the services as one client may use them. */
 export function runningResources(servicesOf: ServicesOf): ConnectorResources {

@@ -1,6 +1,5 @@
 // Builds the `state` of a declared resource, which must not depend on how its settings were written.
 import { hash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import type { Definition } from '../resources/resources.ts';
 
 const FINGERPRINT_CHARS = 12;
@@ -17,8 +16,16 @@ function canonicalValue(value: unknown): unknown {
   return typeof value === 'object' && value !== null ? canonicalState(value) : value;
 }
 
-export function isSameState(a: object, b: object): boolean {
-  return isDeepStrictEqual(canonicalState(a), canonicalState(b));
+/** Compares two values as JSON, whatever the order of their keys. */
+export function isSameState(a: unknown, b: unknown): boolean {
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return a === b;
+  if (Array.isArray(a) !== Array.isArray(b)) return false;
+  const [left, right] = [a as Record<string, unknown>, b as Record<string, unknown>];
+  return (
+    Object.keys(left).every((key) =>
+      isSameState(left[key], Object.hasOwn(right, key) ? right[key] : undefined),
+    ) && Object.keys(right).every((key) => Object.hasOwn(left, key) || right[key] === undefined)
+  );
 }
 
 /** Stands for a secret in a state: it hides the text, and changes with it. */

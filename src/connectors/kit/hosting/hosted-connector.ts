@@ -120,7 +120,7 @@ export class HostedConnector implements Connector {
   }
 
   async loadDeclared(): Promise<DeclaredResources> {
-    return (await this.#load()).server.declared?.() ?? { kinds: [], wanted: () => [] };
+    return (await this.#load()).server.declared();
   }
 
   async lead(): Promise<void> {

@@ -69,8 +69,7 @@ export interface ProtocolServer<Shared = unknown> extends Pick<
   /** On the controller's leader: puts in order what the former leader or the last run has left, before anything is declared. */
   takeOver?(): Promise<void>;
   /** The resources that a file can declare. Their operations are called on the controller's leader, before `lead` and at any time after it. */
-  declarations?(): unknown;
-  declared?(): DeclaredResources | Promise<DeclaredResources>;
+  declared(): DeclaredResources | Promise<DeclaredResources>;
   /** Begins the work that one node does for the whole cluster. */
   lead?(): Promise<void>;
   /** Logs what is odd about the configuration. It follows `lead`, and the declarations in a check of the configuration. */

@@ -3,8 +3,6 @@ import { describe, expect, it } from 'vitest';
 import { BROKER_ITSELF } from '../../../core/access/own-authority.ts';
 import { channelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
-import { applyOrFail } from '../declaration-steps.ts';
-import { declarationsIn, resourceSteps } from './declarations.ts';
 import { field, KEY_FIELD } from './resource-kinds.ts';
 import { ResourceManager } from './resource-manager.ts';
 import type { ConnectorResources, Definition, Resource, ResourceOperations } from './resources.ts';
@@ -55,37 +53,6 @@ function feeds({ canUpdate }: { canUpdate: boolean }): ConnectorResources {
     find: () => undefined,
   };
 }
-
-describe('declarations of a kind without updates', () => {
-  const declare = (resources: ConnectorResources, definition: Definition, onlyIfMissing = false) =>
-    applyOrFail(
-      resourceSteps(
-        resources,
-        declarationsIn('feeds', KIND, [definition]).map((one) => ({ ...one, onlyIfMissing })),
-      ),
-    );
-
-  it('accept a resource that exists as declared', async () => {
-    const resources = feeds({ canUpdate: false });
-    await declare(resources, FEED);
-    for (const same of [FEED, { ...FEED, note: undefined }])
-      await expect(declare(resources, same)).resolves.toBeUndefined();
-  });
-
-  it('name the field in which it differs, unless they apply only to a missing resource', async () => {
-    const resources = feeds({ canUpdate: false });
-    await declare(resources, FEED);
-    const changed = { ...FEED, note: 'second' };
-    await expect(declare(resources, changed)).rejects.toThrow(
-      /^feeds\[0] \(a\): Feed 'a' exists with another value of note, which cannot be changed.* also deletes its messages/,
-    );
-    await expect(declare(resources, changed, true)).resolves.toBeUndefined();
-  });
-
-  it('fail if something else has the name', async () => {
-    await expect(declare(feeds({ canUpdate: false }), { ...FEED, name: 'native' })).rejects.toThrow('Taken');
-  });
-});
 
 describe('an update', () => {
   it('keeps every field that the description marks as a key, and refuses to change one', async () => {

@@ -1,13 +1,11 @@
 import { BrokerError } from '../../../core/errors.ts';
 import type * as v from 'valibot';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
-import { declarationsIn, type Declaration } from '../../kit/resources/declarations.ts';
 import {
   withOperations,
   type ConnectorResources,
   type ResourceOperations,
 } from '../../kit/resources/resources.ts';
-import type { ServiceBusConfig } from '../config.ts';
 import {
   queueDefinition,
   ruleDefinition,
@@ -106,22 +104,6 @@ function updatedRule({ filter, action, createdAt }: Rule, definition: RuleDefini
     ...(!hasFilter && { filter }),
     ...(definition.action === undefined && action && { action }),
   };
-}
-
-/** Forwarding is set last, because its target may be declared further down. */
-export function declarationsOf({ queues, topics, subscriptions }: ServiceBusConfig): readonly Declaration[] {
-  const all: readonly Declaration[] = [
-    ...declarationsIn('connectors.serviceBus.queues', QUEUE, queues),
-    ...declarationsIn('connectors.serviceBus.topics', TOPIC, topics),
-    ...declarationsIn('connectors.serviceBus.subscriptions', SUBSCRIPTION, subscriptions, pathOf),
-  ];
-  const forwards = ({ definition }: Declaration): boolean =>
-    (definition['forwardTo'] ?? definition['forwardDeadLetteredMessagesTo']) !== undefined;
-  const withoutForwarding = (one: Declaration): Declaration => ({
-    ...one,
-    definition: { ...one.definition, forwardTo: undefined, forwardDeadLetteredMessagesTo: undefined },
-  });
-  return [...all.map(withoutForwarding), ...all.filter(forwards)];
 }
 
 /** A route reads a topic through a subscription. */

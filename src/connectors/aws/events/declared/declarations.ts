@@ -1,6 +1,4 @@
-import { declarationsIn, type Declaration } from '../../../kit/resources/declarations.ts';
 import type { Definition, ResourceCollection, ResourceOperations } from '../../../kit/resources/resources.ts';
-import type { AwsConfig } from '../../config/config.ts';
 import { keyOf } from '../../shared/namespaces.ts';
 import { prefixOfKey } from '../../../kit/access/namespaces.ts';
 import { ruleKey } from '../../event-model/events/names.ts';
@@ -14,31 +12,6 @@ import {
 } from '../../config/events-schema.ts';
 import type { EventsContext } from '../context.ts';
 import type { ConformingOperations } from '../../shared/calls/conforming.ts';
-
-/** The EventBridge resources that the configuration declares. */
-export function eventDeclarations(config: AwsConfig): readonly Declaration[] {
-  const buses = declarationsIn('connectors.aws.buses', 'eventbridge-bus', config.buses);
-  const parts = buses.flatMap(({ place, definition }) => {
-    const bus = keyOf(config, definition.name, definition);
-    return [
-      ...declarationsIn(
-        `${place}.rules`,
-        'eventbridge-rule',
-        definition.rules.map((rule) => ({ bus, ...rule })),
-      ),
-      ...declarationsIn(
-        `${place}.archives`,
-        'eventbridge-archive',
-        definition.archives.map((archive) => ({ bus, ...archive })),
-      ),
-    ];
-  });
-  return [
-    ...buses,
-    ...declarationsIn('connectors.aws.apiDestinations', 'eventbridge-destination', config.apiDestinations),
-    ...parts,
-  ];
-}
 
 type Abilities = Pick<ResourceCollection, 'operations' | 'publish' | 'preview'>;
 
