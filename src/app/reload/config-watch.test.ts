@@ -96,17 +96,17 @@ describe.skipIf(process.platform === 'win32')('the watch of a configuration', ()
       { kafka: { subjects: [{ name: 'a', file: '${POLYMQ_CONFIG_DIR}/a.json' }] } },
     ],
   ])(
-    'needs a restart when %s of %s changes, and not when it is only mounted again',
-    async (name, key, connectors) => {
+    'has a new version when %s of %s changes, and not when it is only mounted again',
+    async (name, _key, connectors) => {
       const { watch, update } = await watching({ 'polymq.yaml': { connectors }, 'a.json': {} });
       await update({});
-      expect(watch.restartNeeded).toEqual([]);
+      expect(watch.version).toBe(0);
       await update({ [name]: { queues: [] } });
-      expect(watch.restartNeeded).toEqual([key]);
+      expect([watch.version, watch.restartNeeded]).toEqual([1, []]);
     },
   );
 
-  it('needs a restart when an imported file changes', async () => {
+  it('has a new version when an imported file changes', async () => {
     const template = (name: string) => ({
       Resources: { Queue: { Type: 'AWS::SQS::Queue', Properties: { QueueName: name } } },
     });
@@ -114,7 +114,7 @@ describe.skipIf(process.platform === 'win32')('the watch of a configuration', ()
       'stack.json',
     ]);
     await update({ 'stack.json': template('b') });
-    expect(watch.restartNeeded).toEqual(['connectors.aws.queues']);
+    expect([watch.version, watch.restartNeeded]).toEqual([1, []]);
   });
 
   it('never reads a pipe again', async () => {
@@ -130,7 +130,7 @@ describe.skipIf(process.platform === 'win32')('the watch of a configuration', ()
     const others = SETTINGS.map(({ key }) => key).filter(
       (key) => /(File|Filename|[pP]aths?)$/.test(key) && !reloaded.test(key) && !readAtEachUse.test(key),
     );
-    // A new one needs `filesReadAtStart`, or a reload. The store and the scripts hold no settings.
+    // A new one needs `declared.pathsOf`, or another reload. The store and the scripts hold no settings.
     expect(others).toEqual([
       'store.path',
       'initScripts.path',

@@ -1,5 +1,5 @@
 // One connector on a broker in memory, whose declared kinds are called directly.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { configFrom, type ConfigOverrides } from '../../../src/app/read-config.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { silentLog } from '../../../src/base/log.ts';

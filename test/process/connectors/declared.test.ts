@@ -20,6 +20,7 @@ import { connect, type ChannelModel } from 'amqplib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { readConfig } from '../../../src/app/read-config.ts';
 import type { RunningBroker } from '../../../src/app/start.ts';
+import { runCli } from '../../support/broker/cli.ts';
 import { temporaryFolder } from '../../support/harness/folder.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';
 
@@ -136,7 +137,7 @@ describe('queues and topics of the configuration file', () => {
     expect((await sns.send(new ListSubscriptionsCommand({}))).Subscriptions).toHaveLength(2);
   });
 
-  it("are reset to the file's settings, and keep their other settings", async () => {
+  it("are reset to the file's settings, and to the defaults of the others", async () => {
     const store = folder();
     const { sqs: first } = clients(await start(store, YAML));
     await first.send(
@@ -150,7 +151,7 @@ describe('queues and topics of the configuration file', () => {
       .replace('DisplayName: News', 'DisplayName: More news')
       .replace('team: shop', 'team: store, size: big');
     const { sqs, sns } = clients(await start(store, changed));
-    expect(await attributesOf(sqs, 'orders')).toMatchObject({ VisibilityTimeout: '60', DelaySeconds: '7' });
+    expect(await attributesOf(sqs, 'orders')).toMatchObject({ VisibilityTimeout: '60', DelaySeconds: '0' });
     expect((await sqs.send(new ListQueueTagsCommand({ QueueUrl: 'orders' }))).Tags).toEqual({
       team: 'store',
       size: 'big',
@@ -189,7 +190,7 @@ describe('queues and topics of the configuration file', () => {
     ],
   ])('stop the start when %s is invalid, and name its place in the file', async (_what, yaml, message) => {
     const text = `connectors:\n  aws:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(`aws cannot start: connectors.aws.${message}`);
+    await expect(start(folder(), text)).rejects.toThrow(`connectors.aws.${message}`);
   });
 
   it('are refused with their line number when the file has the wrong structure', async () => {
@@ -253,16 +254,15 @@ describe('exchanges, queues and bindings of the configuration file', () => {
     ['bindings: [{ source: none, destination: q }]', 'bindings[0] (none to q): '],
   ])('stop the start and name their place in the file: %s', async (yaml, message) => {
     const text = `connectors:\n  amqp:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(`amqp cannot start: connectors.amqp.${message}`);
+    await expect(start(folder(), text)).rejects.toThrow(`connectors.amqp.${message}`);
   });
 
-  it('stop the start when the existing resource differs', async () => {
+  it('report an existing resource that differs', async () => {
     const store = folder();
     await start(store, AMQP);
     await stopped();
-    await expect(start(store, AMQP.replace('x-max-length: 10', 'x-max-length: 11'))).rejects.toThrow(
-      "connectors.amqp.queues[0] (orders): inequivalent arg 'x-max-length'",
-    );
+    const running = await start(store, AMQP.replace('x-max-length: 10', 'x-max-length: 11'));
+    expect((await runCli(running, ['problems'])).out).toMatch(/orders: needs-replacement\n.*x-max-length/);
   });
 });
 
@@ -320,15 +320,14 @@ describe('topics and subscriptions of Pub/Sub in the configuration file', () => 
     ['subscriptions: [{ name: sub-one, topic: t, ackDeadlineSeconds: 5 }]', 'subscriptions[0] (sub-one): '],
   ])('stop the start and name their place in the file: %s', async (yaml, message) => {
     const text = `connectors:\n  pubSub:\n    ${yaml}\n`;
-    await expect(start(folder(), text)).rejects.toThrow(`gcp cannot start: connectors.pubSub.${message}`);
+    await expect(start(folder(), text)).rejects.toThrow(`connectors.pubSub.${message}`);
   });
 
-  it('stop the start when an immutable setting differs', async () => {
+  it('report an immutable setting that differs', async () => {
     const store = folder();
     await start(store, PUB_SUB);
     await stopped();
-    await expect(start(store, PUB_SUB.replace('"order"', '"bill"'))).rejects.toThrow(
-      'connectors.pubSub.subscriptions[0] (billing): ',
-    );
+    const running = await start(store, PUB_SUB.replace('"order"', '"bill"'));
+    expect((await runCli(running, ['problems'])).out).toMatch(/billing: needs-replacement\n.*filter/);
   });
 });

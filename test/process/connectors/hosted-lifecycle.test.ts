@@ -30,7 +30,7 @@ function alter(
   server: Partial<ProtocolServer>,
   session: (context: SessionContext) => Partial<Session> = () => ({}),
 ) {
-  const real = linesProtocol({ enable: true, port: 0, connectionsMax: 10, boxes: [], scrolls: [] });
+  const real = linesProtocol();
   return vi.spyOn(linesDescriptor.code, 'load').mockResolvedValue({
     createServer: (context) => ({ ...(real.createServer(context) as ProtocolServer), ...server }),
     sessionsOf: (_listener, shared) => (context) => ({
