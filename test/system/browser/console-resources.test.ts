@@ -79,7 +79,7 @@ describe.skipIf(found === undefined)('resources in the console', () => {
     await field('destination').fill('shipping-labels');
     await field('routingKey').fill('return.*');
     await confirm('Create');
-    await heading('warehouse to shipping-labels');
+    await heading('warehouse to shipping-labels with return.*');
     await see('return.*');
     await go('#/routing?kind=alias');
     await press('Create');
