@@ -97,7 +97,7 @@ export const RESOURCES: Topic = {
       id: 'getDeclarationRun',
       summary: 'Wait for the result of a plan or an apply',
       description:
-        'It waits for half a second. A result is given once, and only to the user who began the run.',
+        'It waits for half a second. A result is kept for a minute, for the user who began the run.',
       responses: { 200: ['The progress or the result.', 'DeclarationRun'] },
       errors: [404],
     },

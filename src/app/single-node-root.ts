@@ -57,10 +57,10 @@ export class SingleNodeRoot implements Instance, RunningBroker {
         serving.testApiStage(() => ({ broker: started(this.#broker), hasStoredData: this.#hasStoredData })),
         serving.connectorsStage(
           () =>
-            serving.lead(
-              () => serving.startConnectors(),
-              () => ledBroker(parts, serving, this.#definitions),
-            ),
+            serving.lead({
+              start: () => serving.startConnectors(),
+              brokerOf: () => ledBroker(parts, serving, this.#definitions),
+            }),
           () => this.#broker,
         ),
         serving.apiStage(() => this.#apiSources()),

@@ -158,6 +158,11 @@ async function resources(api: Api): Promise<void> {
   const orders = { path: ['sqs-queue', 'orders'] };
   await api('GET /resource-kinds', 200);
   await api('POST /migrations/{product}/{step}', 200, { path: ['rabbitmq', 'counts'], body: { queues: [] } });
+  const files = [{ name: 'shop.yaml', lists: { 'connectors.aws.topics': ['["declared"]'] } }];
+  for (const action of ['plan', 'apply']) {
+    const { id } = await api<{ id: string }>(`POST /declarations/${action}`, 200, { body: { files } });
+    await expect.poll(() => api('GET /declarations/runs/{id}', 200, { path: [id] })).toHaveProperty('result');
+  }
   await api('GET /resources', 200, { query: { max: 8 } });
   await api('GET /resources', 200, { query: { sort: 'ready', role: ['queue', 'topic', 'route'] } });
   await api('GET /resources/{kind}/{id}', 200, orders);

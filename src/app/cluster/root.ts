@@ -387,16 +387,15 @@ export class ClusterRoot implements Instance, RunningBroker {
     await this.#membership.releasePorts();
     const definitions = (): Definitions =>
       node === undefined ? started(this.#replayed)() : definitionsInCatalog(node.access.catalog);
-    await serving.lead(
-      async () => {
+    await serving.lead({
+      async start() {
         await serving.takeOver();
         await serving.startConnectors((name) => node === undefined || runsOnController(name));
         node?.lead();
       },
-      () => ledBroker(this.#parts, serving, definitions),
-    );
-    // The clients that have waited for this node must not publish before the declared resources exist.
-    if (node !== undefined) this.#membership.acceptForwarded();
+      brokerOf: () => ledBroker(this.#parts, serving, definitions),
+      onOpen: () => node && this.#membership.acceptForwarded(),
+    });
   }
 
   /** Starts last, because the partitions, calls and connections that other nodes hand to this one need every connector. */

@@ -263,20 +263,25 @@ export class Serving {
 
   /**
    * On the controller's leader: runs `start`, applies the declarations, and begins the leader's work. The connectors that `start` starts
-   * serve no client until then. A single node rejects if a new declaration is refused, and has then applied none.
+   * serve no client until `onOpen` is called. A single node rejects if a new declaration is refused, and has then applied none.
    */
-  async lead(start: () => Promise<void>, brokerOf: () => LedBroker): Promise<void> {
+  async lead(steps: { start(): Promise<void>; brokerOf(): LedBroker; onOpen?(): void }): Promise<void> {
     const declared = Promise.withResolvers<undefined>();
     this.#whenDeclared = declared.promise;
     try {
-      await start();
+      await steps.start();
       await this.takeOver();
       this.startRoutes(true);
-      const { stopping } = await this.declarations.lead(brokerOf());
+      const { stopping } = await this.declarations.lead(steps.brokerOf());
       if (stopping.length > 0 && this.declarations.cluster === undefined)
         throw new Error(summarize(stopping));
       for (const connector of this.connectors) await connector.lead().catch(cannotStart(connector));
-      await this.#routes.resume();
+      // A message that came before a declared route has subscribed would miss it.
+      const hasRoutes = (this.#parts.configWatch?.latest ?? this.#parts.config).routes.length > 0;
+      if (hasRoutes) await this.#routes.resume();
+      declared.resolve(undefined);
+      steps.onOpen?.();
+      if (!hasRoutes) await this.#routes.resume();
     } finally {
       declared.resolve(undefined);
     }

@@ -29,6 +29,7 @@ export interface ConfiguredParts {
   readonly inTurn: <T>(work: () => Promise<T>) => Promise<T>;
   /** False in a cluster, where a node that leads must go on serving. */
   readonly mayRefuseStart: boolean;
+  readonly leads: () => boolean;
   readonly onSkippedChange: () => void;
   readonly audit: (changes: readonly string[]) => void;
   readonly clock: Clock;
@@ -36,9 +37,17 @@ export interface ConfiguredParts {
 }
 
 /** A node's files, by how they stand to those that were applied. */
-export type Standings<V extends Version = VersionedFile> = Readonly<
+type Standings<V extends Version = VersionedFile> = Readonly<
   Record<'current' | 'newer' | 'older', readonly V[]>
 >;
+
+interface Attempt {
+  readonly isStarting: boolean;
+  /** Of the files that have not changed, only the declarations at these places. Undefined: all. */
+  readonly only: ReadonlySet<string> | undefined;
+  /** The pause before the next attempt, if this one leaves something undone. */
+  readonly delayMs: number;
+}
 
 export class ConfiguredDeclarations {
   /** What this node's last run has left undone. */
@@ -57,18 +66,20 @@ export class ConfiguredDeclarations {
 
   /** Applies this node's files, and undoes what clients have changed in their resources. Call it in turn. */
   async start(own: NodeConfiguration): Promise<Applied> {
-    return this.#applyOwn(own, await this.standingsOf(own, ''), {
-      isStarting: true,
-      only: undefined,
-      delayMs: RETRY_MS.first,
-    });
+    const { mayRefuseStart, leads, log } = this.#parts;
+    const options = { isStarting: true, only: undefined, delayMs: RETRY_MS.first };
+    try {
+      return await this.#applyOwn(own, options);
+    } catch (error) {
+      if (mayRefuseStart || !leads()) throw error;
+      log.error('Failed to apply the declarations. This node serves, and tries again', { error });
+      return NOTHING_APPLIED;
+    }
   }
 
   /** Applies the files that have changed. Call it in turn. */
   async reload(own: NodeConfiguration): Promise<void> {
-    const standings = await this.standingsOf(own, '');
-    const only = this.#retried;
-    await this.#applyOwn(own, standings, { isStarting: false, only, delayMs: RETRY_MS.first });
+    await this.#applyOwn(own, { isStarting: false, only: this.#retried, delayMs: RETRY_MS.first });
   }
 
   /** Applies the newer files of another node, and returns whether all of its files are now the applied ones. Call it in turn. */
@@ -130,34 +141,24 @@ export class ConfiguredDeclarations {
     this.#timer?.cancel();
   }
 
-  async #applyOwn(
-    own: NodeConfiguration,
-    { current, newer, older }: Standings,
-    {
-      delayMs,
-      ...options
-    }: {
-      readonly isStarting: boolean;
-      readonly only: ReadonlySet<string> | undefined;
-      readonly delayMs: number;
-    },
-  ): Promise<Applied> {
+  async #applyOwn(own: NodeConfiguration, { delayMs, ...options }: Attempt): Promise<Applied> {
     this.#timer?.cancel();
-    let applied: Applied | undefined;
+    let isDone = false;
     try {
-      applied = await this.#apply([...current, ...newer], newer, options);
+      const { current, newer, older } = await this.standingsOf(own, '');
+      const applied = await this.#apply([...current, ...newer], newer, options);
       // The caller ends the start, and gives the reasons.
-      if (options.isStarting && applied.stopping.length > 0 && this.#parts.mayRefuseStart) return applied;
+      isDone = options.isStarting && applied.stopping.length > 0 && this.#parts.mayRefuseStart;
+      if (isDone) return applied;
       this.noteStanding('', older, applied.stopping);
       this.#report(applied);
-      return applied;
-    } finally {
       // A subscription that only waits for its consumers goes once it is empty.
-      const isDraining = applied?.waiting.some(
+      const isDraining = applied.waiting.some(
         ({ action, messages = 0 }) => action === 'remove' && messages > 0,
       );
-      const isDone =
-        applied?.unrecorded === undefined && isDraining === false && this.skipped.length + older.length === 0;
+      isDone = applied.unrecorded === undefined && !isDraining && this.skipped.length + older.length === 0;
+      return applied;
+    } finally {
       if (!isDone) this.#retryAfter(own, delayMs);
     }
   }
@@ -165,7 +166,7 @@ export class ConfiguredDeclarations {
   async #apply(
     files: readonly VersionedFile[],
     newer: readonly VersionedFile[],
-    { isStarting, only }: { readonly isStarting: boolean; readonly only: ReadonlySet<string> | undefined },
+    { isStarting, only }: Omit<Attempt, 'delayMs'>,
   ): Promise<Applied> {
     const { reconciler, log, audit } = this.#parts;
     if (files.length === 0) return NOTHING_APPLIED;
@@ -229,7 +230,7 @@ export class ConfiguredDeclarations {
           only: this.#retried,
           delayMs: Math.min(2 * delayMs, RETRY_MS.max),
         };
-        await this.#applyOwn(own, await this.standingsOf(own, ''), options);
+        await this.#applyOwn(own, options);
       }).catch((error: unknown) => log.debug('Failed to apply the skipped declarations', { error }));
     });
     this.#timer = timer;

@@ -13,13 +13,14 @@ import { ENVIRONMENT, type Difference } from './types.ts';
 const DIFFERENCES_MAX = 100;
 const FIELDS_NAMED_MAX = 3;
 
-/** The first few that the client may see. While declarations are being applied, a difference is none yet. */
+/** The first few that the client may see. */
 export async function findDifferences(
   leader: Leader,
   client: Client,
   hasText: (name: string) => boolean,
 ): Promise<readonly Difference[]> {
   const { live } = leader;
+  await leader.awaitRuns();
   const mayAdminister = isAdministrator(client);
   const found: Difference[] = (mayAdminister ? leader.unapplied : []).map((reason) => ({
     code: 'declarations-not-applied',
@@ -31,7 +32,7 @@ export async function findDifferences(
   await inSlices(allMarks(live.broker.registry), (mark) => {
     const { kind, id, name } = mark;
     const type = kinds.find(kind)?.declared.type;
-    if (type === undefined || !hasText(name) || leader.isBusy || found.length >= DIFFERENCES_MAX) return;
+    if (type === undefined || !hasText(name) || found.length >= DIFFERENCES_MAX) return;
     const present = kinds.present(mark);
     const difference = differenceOf(mark, present);
     if (difference !== undefined && (present?.isVisibleTo(client) ?? mayAdminister))

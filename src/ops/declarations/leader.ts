@@ -1,4 +1,5 @@
 // The declarations on the controller's leader, where configurations and clients take turns to use the reconciler.
+import { within } from '../../base/within.ts';
 import { outsideConnections } from '../../transport/net/connection-scope.ts';
 import { ConfiguredDeclarations, type ConfiguredParts } from './configured.ts';
 import type { HostParts } from './host.ts';
@@ -7,6 +8,8 @@ import { Runs } from './runs.ts';
 import type { OfferAnswer, Submitted } from './services.ts';
 import type { NodeConfiguration, Target } from './types.ts';
 import type { NodeVersions } from './versions.ts';
+
+const RUNS_WAIT_MS = 2_000;
 
 interface LeaderParts
   extends
@@ -23,7 +26,6 @@ export class Leader {
   readonly runs: Runs;
   readonly #parts: LeaderParts;
   #last: Promise<unknown> = Promise.resolve();
-  #turns = 0;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -33,9 +35,9 @@ export class Leader {
     this.runs = new Runs(shared);
   }
 
-  /** While it is true, a resource may be ahead of its mark. */
-  get isBusy(): boolean {
-    return this.#turns > 0;
+  /** Waits briefly for the runs that have begun, during which a resource may be ahead of its mark. */
+  async awaitRuns(): Promise<void> {
+    await within(this.#parts.clock, RUNS_WAIT_MS, this.#last);
   }
 
   /** Why a running node's configuration is not in force, once for each reason. */
@@ -76,8 +78,7 @@ export class Leader {
   }
 
   readonly #inTurn = <T>(work: () => Promise<T>): Promise<T> => {
-    this.#turns++;
-    const done = this.#last.then(() => outsideConnections(work)).finally(() => this.#turns--);
+    const done = this.#last.then(() => outsideConnections(work));
     this.#last = done.catch(() => undefined);
     return done;
   };

@@ -111,7 +111,8 @@ export class Reconciler {
     return {
       ...outcomeOf(run),
       isApplied: true,
-      stopping: run.refusals.filter(stops),
+      // What has passed the rehearsal fails for a passing cause, such as a full disk, and must not stop a start.
+      stopping: isOwnScratch ? run.refusals.filter(stops) : [],
       ...(failures.length > 0 && { unrecorded: BrokerError.from(failures[0]) }),
     };
   }
@@ -211,5 +212,5 @@ function findMixUp({ broker }: Target, { name, path }: DeclarationFile, found: S
   const reason =
     `a file of this name in a folder '${folderOf(earlier)}' has declared ${had} resources, and this one lacks ${lacks} of them. ` +
     `If it is that file, add --name ${name}. If not, rename it, or give it another name with --name`;
-  return [{ file: name, place: '', reason, isUnchanged: false }];
+  return [{ file: name, place: '', kind: 'precondition', reason, isUnchanged: false }];
 }

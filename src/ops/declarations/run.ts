@@ -76,12 +76,18 @@ export class Run implements Outcome {
     this.parts.client.noteChange(`${step.action} ${step.kind}`, step.id);
   }
 
-  refuse(what: Omit<Refusal, 'reason'>, group: string, caught: unknown): void {
+  refuse(what: Omit<Refusal, 'kind' | 'reason'>, group: string, caught: unknown): void {
     const error = this.parts.kinds.errorOf(group, caught);
     const denied = [caught, error, error.cause].find((one) => one instanceof AccessDenied);
     if (denied !== undefined) this.parts.onDenied(denied);
     const reason = withoutPasswords(describeError(error.errorCode === 'unexpected' ? caught : error));
-    this.refusals.push({ file: what.file, place: what.place, isUnchanged: what.isUnchanged, reason });
+    this.refusals.push({
+      file: what.file,
+      place: what.place,
+      isUnchanged: what.isUnchanged,
+      kind: error.kind,
+      reason,
+    });
   }
 
   sees(resource: Pick<Present, 'isVisibleTo'>): boolean {

@@ -2,6 +2,7 @@
 import type { Clock } from '../../base/clock.ts';
 import type { IdSource } from '../../base/ids.ts';
 import { within } from '../../base/within.ts';
+import { ADMINISTRATION } from '../../core/access/resource.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
 import type { Caller } from '../resources/types.ts';
@@ -13,9 +14,9 @@ import { digestOfLists, type VersionedFile } from './versions.ts';
 
 /** How long a request waits for the result before it is answered with the progress. */
 const WAIT_MS = 500;
-/** How long a result is kept for a caller that has not fetched it. */
+/** How long a result is kept. */
 const KEPT_MS = 60_000;
-/** The runs that may wait or run at a time: in all, and for one user. */
+/** The runs that may wait or run at a time: in all, and for one user. As many results are kept. */
 const RUNS_MAX = { all: 32, user: 8 } as const;
 
 interface RunsParts extends Pick<HostParts, 'checkLists'> {
@@ -29,7 +30,10 @@ interface RunsParts extends Pick<HostParts, 'checkLists'> {
 interface Running {
   readonly user: string;
   readonly result: Promise<Json<'DeclarationResult'>>;
-  readonly progress: () => Progress;
+  /** Never rejects. */
+  readonly ended: Promise<void>;
+  hasEnded: boolean;
+  progress: Progress;
 }
 
 export class Runs {
@@ -43,33 +47,37 @@ export class Runs {
   async answer([caller, request]: RunCall): Promise<Json<'DeclarationRun'>> {
     const id = request.do === 'poll' ? request.id : this.#begin(caller, request);
     const running = this.#byId.get(id);
+    if (running !== undefined && running.user !== caller.clientId)
+      this.#parts.live.gate
+        .clientOf(caller.clientId, caller.origin)
+        .noteRefusal(ADMINISTRATION, 'read the run of another user');
     if (running?.user !== caller.clientId)
       throw new BrokerError(
         'not-found',
         'The broker does not know this run, probably because it was restarted. Run the command again.',
       );
-    let hasEnded = false;
-    const ended = running.result.catch(() => undefined).then(() => (hasEnded = true));
-    await within(this.#parts.clock, WAIT_MS, ended);
-    if (!(hasEnded as boolean)) return { id, progress: running.progress() };
-    this.#byId.delete(id);
-    return { id, result: await running.result };
+    await within(this.#parts.clock, WAIT_MS, running.ended);
+    return running.hasEnded ? { id, result: await running.result } : { id, progress: running.progress };
   }
 
   #begin(caller: Caller, request: RunRequest): string {
     const { ids, clock, inTurn } = this.#parts;
     const user = caller.clientId;
-    const own = this.#byId
-      .values()
-      .filter((one) => one.user === user)
-      .toArray().length;
-    if (this.#byId.size >= RUNS_MAX.all || own >= RUNS_MAX.user)
+    const { ended = [], open = [] } = Object.groupBy(this.#byId, ([, one]) =>
+      one.hasEnded ? 'ended' : 'open',
+    );
+    if (open.length >= RUNS_MAX.all || open.filter(([, one]) => one.user === user).length >= RUNS_MAX.user)
       throw new BrokerError('unavailable', 'Too many files are being planned or applied. Try again.');
+    for (const [old] of ended.slice(0, -RUNS_MAX.all)) this.#byId.delete(old);
     const id = ids.uuid();
-    let progress: Progress = { phase: 'reading', done: 0, total: 0 };
-    const result = inTurn(() => this.#run(caller, request, (now) => (progress = now)));
-    this.#byId.set(id, { user, result, progress: () => progress });
-    void result.catch(() => undefined).then(() => clock.after(KEPT_MS, () => this.#byId.delete(id)));
+    const result = inTurn(() => this.#run(caller, request, (progress) => (running.progress = progress)));
+    const end = (): void => {
+      running.hasEnded = true;
+      clock.after(KEPT_MS, () => this.#byId.delete(id));
+    };
+    const progress: Progress = { phase: 'reading', done: 0, total: 0 };
+    const running: Running = { user, result, ended: result.then(end, end), hasEnded: false, progress };
+    this.#byId.set(id, running);
     return id;
   }
 
@@ -105,7 +113,7 @@ export class Runs {
       waiting,
       adopted,
       isApplied,
-      refusals: refusals.map(({ file, place, reason }) => ({ file, place, reason })),
+      refusals: refusals.map(({ file, place, kind, reason }) => ({ file, place, kind, reason })),
     };
   }
 }

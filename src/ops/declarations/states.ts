@@ -1,7 +1,7 @@
 // Compares definitions and states as JSON, whatever the order of their keys.
 import { hash } from 'node:crypto';
 import { stringifyMember } from '../../base/exact-json.ts';
-import { isSameState } from '../../connectors/kit/declared/states.ts';
+import { isSameState, withoutFingerprints } from '../../connectors/kit/declared/states.ts';
 import { isTable } from '../../input/schemas/read.ts';
 import type { Step } from './types.ts';
 
@@ -27,7 +27,9 @@ export function changesBetween(
           changesBetween(left[key], right[key], [...path, key]),
         )
       : [];
-  return changes.length > 0 ? changes : [{ field: path.join('.'), from, to }];
+  return changes.length > 0
+    ? changes
+    : [{ field: path.join('.'), from: withoutFingerprints(from), to: withoutFingerprints(to) }];
 }
 
 /** A number keeps the digits with which it was written, because they can decide its type. */

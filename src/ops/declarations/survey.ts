@@ -63,7 +63,7 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
       const refuse = (place: string, caught: unknown): void => {
         const error = kinds.errorOf(group, caught);
         const reason = describeError(error.errorCode === 'unexpected' ? caught : error);
-        refusals.push({ file: file.name, place, reason, isUnchanged: false });
+        refusals.push({ file: file.name, place, kind: error.kind, reason, isUnchanged: false });
       };
       const add = (declaration: Declaration): void => {
         try {

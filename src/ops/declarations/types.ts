@@ -3,6 +3,7 @@ import type { DeclaredLists, DeclaredResources } from '../../connectors/kit/decl
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
+import type { ErrorKind } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
 import type { StandingCode } from '../problems/codes.ts';
 import type { NodeVersions, VersionedFile } from './versions.ts';
@@ -53,6 +54,7 @@ export type Step = Json<'DeclarationStep'>;
 export interface Refusal {
   readonly file: string;
   readonly place: string;
+  readonly kind: ErrorKind;
   readonly reason: string;
   /** It was applied before as it is now, so the cause is a change that a client has made. */
   readonly isUnchanged: boolean;
@@ -93,7 +95,7 @@ export function placeOf({ file, place }: Pick<Refusal, 'file' | 'place'>): strin
   return [file === ENVIRONMENT ? '' : file, place].filter(Boolean).join(': ');
 }
 
-export function describeRefusal(refusal: Omit<Refusal, 'isUnchanged'>): string {
+export function describeRefusal(refusal: Pick<Refusal, 'file' | 'place' | 'reason'>): string {
   return `${placeOf(refusal)}: ${refusal.reason}`;
 }
 

@@ -5,6 +5,7 @@ import {
   failing,
   filtered,
   guarded,
+  held,
   keep,
   open,
   step,
@@ -36,6 +37,23 @@ const addFault = keep({ id: 'id' }, api('POST test/faults', { channel: '$a', kin
 const findConnection = step('find the connection', '', async ({ scene }) =>
   scene.values.set('connection', (await readConnections(scene))[0]),
 );
+
+/** Waits for the result of a plan or an apply, and takes a refused step for a refused request. */
+const declare = (action: string, key: string): Step => {
+  const request = api(`POST declarations/${action}`, {
+    files: [{ name: '$a', lists: { [key]: ['["$a"]'] } }],
+  });
+  return {
+    ...request,
+    async run(caller) {
+      let run = (await request.run(caller)) as { id: string; result?: { refusals: unknown[] } };
+      while (run.result === undefined)
+        run = (await api(`GET declarations/runs/${run.id}`).run(caller)) as typeof run;
+      if (run.result.refusals.length > 0) throw new Error(`HTTP 403 ${JSON.stringify(run.result.refusals)}`);
+      return run;
+    },
+  };
+};
 
 /** Only one backup can be open, so it ends with its scene. */
 const backUp = step('POST /api/v1/backups', '', async (caller) => {
@@ -155,6 +173,14 @@ export const ADMIN_API: Protocol = {
     ...['PUT', 'DELETE'].map((method) => administered(api(`${method} backups/$id`), backUp)),
     audited(
       administered(api('POST migrations/rabbitmq/import', { definitions: '{"vhosts":[{"name":"$a"}]}' })),
+    ),
+    guarded('manage sqs.$a', declare('plan', 'connectors.aws.queues')),
+    audited(guarded('manage sqs.$a', declare('apply', 'connectors.aws.queues'))),
+    audited(guarded('manage kafka.$a', declare('apply', 'connectors.kafka.topics'))),
+    held(
+      '',
+      api('GET declarations/runs/$id'),
+      keep({ id: 'id' }, api('POST declarations/plan', { files: [{ name: '$a', lists: {} }] })),
     ),
     administered(addUser),
     ...[

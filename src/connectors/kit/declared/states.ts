@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import type { Definition } from '../resources/resources.ts';
 
 const FINGERPRINT_CHARS = 12;
+const FINGERPRINT = new RegExp(`sha256:[0-9a-f]{${FINGERPRINT_CHARS}}`, 'g');
 
 /** The settings as JSON with sorted keys, and without the members that are undefined. */
 export function canonicalState(settings: object): Definition {
@@ -31,4 +32,9 @@ export function isSameState(a: unknown, b: unknown): boolean {
 /** Stands for a secret in a state: it hides the text, and changes with it. */
 export function fingerprint(secret: string): string {
   return `sha256:${hash('sha256', secret, 'hex').slice(0, FINGERPRINT_CHARS)}`;
+}
+
+/** A part of a state as it may be shown. A weak secret could be guessed from its fingerprint. */
+export function withoutFingerprints(value: unknown): unknown {
+  return value === undefined ? value : JSON.parse(JSON.stringify(value).replace(FINGERPRINT, '(a secret)'));
 }

@@ -26,7 +26,15 @@ export const DeclarationStep = object({
 export const DeclarationResult = object({
   steps: list(DeclarationStep, 'What was done or, in a plan, would be, in that order.'),
   waiting: list(DeclarationStep, 'The removals and replacements that are left undone.'),
-  refusals: list(object({ file: text(), place: text(), reason: text() }), 'What cannot be applied.'),
+  refusals: list(
+    object({
+      file: text(),
+      place: text(),
+      kind: text('As in an error, such as `forbidden`.'),
+      reason: text(),
+    }),
+    'What cannot be applied.',
+  ),
   adopted: integer('The resources that were as declared already, and are now known as those of the file.'),
   isApplied: boolean('False for a plan, and if a refusal has kept the broker from changing anything.'),
 });

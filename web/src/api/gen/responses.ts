@@ -210,6 +210,7 @@ export type DeclarationResult = {
   /** What cannot be applied. */ readonly refusals: ReadonlyArray<{
     readonly file: string;
     readonly place: string;
+    /** As in an error, such as `forbidden`. */ readonly kind: string;
     readonly reason: string;
   }>;
   /** The resources that were as declared already, and are now known as those of the file. */ readonly adopted: number;
