@@ -50,7 +50,10 @@ export class Runs {
     if (running !== undefined && running.user !== caller.clientId)
       this.#parts.live.gate
         .clientOf(caller.clientId, caller.origin)
-        .noteRefusal(ADMINISTRATION, 'read the run of another user');
+        .noteRefusal(
+          { kind: 'queue', access: 'manage', channel: ADMINISTRATION },
+          'read the run of another user',
+        );
     if (running?.user !== caller.clientId)
       throw new BrokerError(
         'not-found',

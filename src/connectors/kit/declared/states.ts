@@ -36,5 +36,5 @@ export function fingerprint(secret: string): string {
 
 /** A part of a state as it may be shown. A weak secret could be guessed from its fingerprint. */
 export function withoutFingerprints(value: unknown): unknown {
-  return value === undefined ? value : JSON.parse(JSON.stringify(value).replace(FINGERPRINT, '(a secret)'));
+  return value === undefined ? value : JSON.parse(JSON.stringify(value).replace(FINGERPRINT, '****'));
 }
