@@ -10,10 +10,10 @@ import {
   placeOf,
   RETRY_MS,
   summarize,
+  type LedBroker,
   type NodeConfiguration,
   type Refusal,
   type Skipped,
-  type Target,
 } from './types.ts';
 import { EMPTY, standingOf, type NodeVersions, type Version, type VersionedFile } from './versions.ts';
 
@@ -21,7 +21,7 @@ import { EMPTY, standingOf, type NodeVersions, type Version, type VersionedFile 
 const LOGGED_MAX = 100;
 
 export interface ConfiguredParts {
-  readonly live: Target;
+  readonly broker: LedBroker;
   readonly reconciler: Reconciler;
   /** The versions of the other nodes. Undefined on a single node. */
   readonly askOthers: (except: string | undefined) => Promise<readonly NodeVersions[] | undefined>;
@@ -113,8 +113,8 @@ export class ConfiguredDeclarations {
     own: NodeVersions & { readonly versions: readonly V[] },
     node: string,
   ): Promise<Standings<V | VersionedFile>> {
-    const { live, askOthers } = this.#parts;
-    const { registry } = live.broker;
+    const { broker, askOthers } = this.#parts;
+    const { registry } = broker.live.broker;
     const versions: readonly V[] = own.versions;
     // A broker that is started without its file by mistake must not remove what the file has declared.
     const hasFiles = versions.some(({ name }) => name !== ENVIRONMENT);
@@ -180,7 +180,8 @@ export class ConfiguredDeclarations {
         isStarting,
       },
     );
-    if (!applied.isApplied) return applied;
+    // A check of the configuration prints the outcome itself.
+    if (!applied.isApplied || !this.#parts.broker.hasMessages) return applied;
     const told = applied.steps.filter(({ action }) => action !== 'create' || !isStarting);
     for (const step of told.slice(0, LOGGED_MAX))
       log.info(`Applied a declaration: ${describeStep(step)}`, { file: step.file });

@@ -4,6 +4,7 @@ import {
   type DeclaredKind,
   type Present,
 } from '../../connectors/kit/declared/declared-kinds.ts';
+import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { invalidArgument } from '../../core/errors.ts';
 import { claimOf, IMPLIED, keyOf, LEFT_OVER } from './marks.ts';
 import { MissingLinks } from './references.ts';
@@ -28,6 +29,8 @@ export class Declarer {
   readonly #declared = new Map<string, Item>();
   /** Their links are checked at the end, when everything exists that will. */
   readonly #linking: (readonly [Item, Present])[] = [];
+  /** The replacements that wait. */
+  readonly #postponed: Existing[] = [];
   /** A removal may have taken other resources along. */
   #hasReplaced = false;
 
@@ -57,6 +60,25 @@ export class Declarer {
       await this.#attempt(existing.item, () => this.#finish(existing));
     }
     await this.#checkLinks();
+  }
+
+  /** Refuses the waiting replacements that could never be done. It replaces the resources, so it is only for the end of a run on a scratch broker. */
+  async tryPostponed(): Promise<void> {
+    const run = this.#run;
+    const itself = { ...run.actor, client: BROKER_ITSELF };
+    for (const { item, id } of this.#postponed) {
+      await run.yieldTurn();
+      const kind = this.#kindOf(item);
+      const isRemoved = await kind.remove(itself, id, false).then(
+        () => true,
+        () => false,
+      );
+      if (isRemoved)
+        await this.#attempt(
+          item,
+          async () => void (await kind.create(itself, item.withoutReferences ?? item.definition)),
+        );
+    }
   }
 
   #isSettled(item: Item): boolean {
@@ -200,6 +222,7 @@ export class Declarer {
         needsPrune,
       });
       this.#mark(item, id, before, fields);
+      this.#postponed.push({ item, id, before });
       return undefined;
     }
     const kind = this.#kindOf(item);
@@ -238,7 +261,7 @@ export class Declarer {
 
   async #checkLinks(): Promise<void> {
     const run = this.#run;
-    const { target, kinds } = run.parts;
+    const { target, kinds, survey } = run.parts;
     const links = new MissingLinks(target, kinds);
     for (const [item, present] of this.#linking) {
       if (present.links.length === 0) continue;
@@ -246,7 +269,8 @@ export class Declarer {
       await this.#attempt(item, async () => {
         for (const link of present.links) {
           const missing = await links.find(link);
-          if (missing !== undefined)
+          // A declared resource that is missing has a refusal of its own.
+          if (missing !== undefined && !survey.wanted.has(keyOf(link)))
             throw invalidArgument(
               `it refers to the ${missing}, which is neither declared nor present. Correct the name, or declare it`,
             );

@@ -167,9 +167,11 @@ export class Reconciler {
         if (phase === 'planning') clientOn(broker.live).noteRefusal(requirement);
       },
     });
-    await new Declarer(run).declareAll();
+    const declarer = new Declarer(run);
+    await declarer.declareAll();
     // What has left a file may be what a refused declaration was to take over from.
     if (run.refusals.every(({ isUnchanged }) => isUnchanged)) await new Remover(run).removeAll();
+    if (phase === 'planning' || !broker.hasMessages) await declarer.tryPostponed();
     return run;
   }
 }

@@ -38,6 +38,8 @@ interface Declared {
   readonly former: RouteRecord | undefined;
   /** Whether the route of this name is about to go, or to get another source. */
   readonly isReplaced: (route: string) => boolean;
+  /** A route that has left a file leaves its dead letters behind, and gets them back when it is declared again. */
+  readonly mayTakeDeadLetters: (route: string) => boolean;
 }
 
 /** Creates or replaces a route. Resolves when the route runs and its internal subscription is open. */
@@ -120,7 +122,7 @@ async function storeRoute(
   const value: unknown = JSON.parse(JSON.stringify(record));
   const { site, ...ends } = before?.resolved ?? {};
   if (isDeepStrictEqual(value, site === undefined ? before : { ...before, resolved: ends })) return;
-  if (before === undefined) requireRoomFor(parts, name, declared !== undefined);
+  if (before === undefined) requireRoomFor(parts, name, declared?.mayTakeDeadLetters(name) === true);
   checkEndpoints(parts, checked, (other) => other === formerName || declared?.isReplaced(other) === true);
   compileFilter(definition.filter, parts.compilePattern);
   const changes: Change[] = [
@@ -158,12 +160,11 @@ function requirementAt(parts: RouteParts, client: Client, end: EndpointName): Re
   return { kind: client.may({ kind: 'log', access, channel }) ? 'log' : 'queue', access, channel };
 }
 
-/** A route that has left a file leaves its dead letters behind, and gets them back when it is declared again. */
-function requireRoomFor({ broker }: RouteParts, name: string, isDeclared: boolean): void {
+function requireRoomFor({ broker }: RouteParts, name: string, mayTakeQueue: boolean): void {
   if (broker.registry.count(ROUTE_KIND) >= ROUTES_MAX)
     throw new BrokerError('limit', `There can be at most ${ROUTES_MAX} routes. Delete one first.`);
   const queue = deadLetterQueueOf(name);
-  if (!isDeclared && broker.queueStats(queue) !== undefined)
+  if (!mayTakeQueue && broker.queueStats(queue) !== undefined)
     throw new BrokerError(
       'already-exists',
       `The route's dead-letter queue would be '${queue}', which exists already. Delete that queue, or choose another name.`,

@@ -5,17 +5,18 @@ import type {
   Present,
 } from '../../connectors/kit/declared/declared-kinds.ts';
 import { declarationsIn } from '../../connectors/kit/declared/declared-kinds.ts';
-import { isNativeKind } from '../../connectors/kit/resources/resource-kinds.ts';
+import { isNativeKind, NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
 import type { Actor } from '../../connectors/kit/resources/resources.ts';
 import { internalSubscriptionsOfRoute } from '../../connectors/kit/resources/route-records.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { isEmpty } from '../../core/queue-state.ts';
 import { retryOnConflict } from '../../core/registry/conflicts.ts';
+import { keyOf, markOf } from '../declarations/marks.ts';
 import { deleteRoute, putRoute, requireControl } from './changes.ts';
 import type { RouteDefinition } from './definition.ts';
 import { findEndpoint, linkToEnd, nameOf, sourceName, targetName, type EndpointName } from './names.ts';
 import type { RouteParts } from './parts.ts';
-import { ROUTE, ROUTE_KIND, type RouteRecord } from './records.ts';
+import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.ts';
 import type { RunningRoutes } from './running-routes.ts';
 
 interface Edit {
@@ -44,8 +45,17 @@ function routeKind(running: RunningRoutes, { wanted, leaving }: Edit): DeclaredK
       (next !== undefined && record !== undefined && !hasSameSource(record.definition, next))
     );
   };
-  const put = ({ client }: Actor, definition: RouteDefinition, id: string): Promise<void> =>
-    retryOnConflict(broker, () => putRoute(running, client, definition, { former: stored(id), isReplaced }));
+  const put = ({ client }: Actor, definition: RouteDefinition, id: string): Promise<void> => {
+    const mayTakeDeadLetters = (name: string): boolean => {
+      const channel = deadLetterQueueOf(name);
+      const isDeclared =
+        markOf(broker.registry, keyOf({ kind: NATIVE_KINDS.queue, id: channel })) !== undefined;
+      return !isDeclared && client.may({ kind: 'queue', access: 'manage', channel });
+    };
+    return retryOnConflict(broker, () =>
+      putRoute(running, client, definition, { former: stored(id), isReplaced, mayTakeDeadLetters }),
+    );
+  };
   return {
     kind: ROUTE,
     type: ROUTE,

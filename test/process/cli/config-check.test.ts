@@ -140,7 +140,8 @@ describe('polymq config', () => {
       expect([code, refusal]).toEqual([2, expect.any(String)]);
       expect(error).toMatch(namesOf(key));
       // The schema's errors name the file's line, which a program's values do not have.
-      if (isWellFormed(values)) expect(error).toContain(`${refusal}\n`);
+      if (isWellFormed(values))
+        expect(error.replaceAll(/\n(polymq: (config-\d+\.json: )?)?/g, '; ')).toContain(`${refusal};`);
     },
   );
 
@@ -228,7 +229,7 @@ describe('polymq config against a running broker', () => {
     expect((await check(values)).code).toBe(2);
     const asked = await runCli(running, ['config', '--config', around.fileOf(values), '--against-broker']);
     expect(asked.code).toBe(0);
-    expect(asked.error).toMatch(/^polymq: warning: A stored route is no longer in the configuration.*\n$/);
+    expect(asked.error).toMatch(/^\+ create AMQP binding 'events to imported'\n- remove route 'first'\n/);
   });
 
   it('exits with 1 if no broker answers', async () => {
@@ -243,9 +244,9 @@ it('a single node that refuses a declaration has applied no other', async () => 
   const changed = {
     ...declared,
     aliases: [WITNESS],
-    'connectors.amqp.queues': SAMPLES['connectors.amqp.queues']!.conflicting,
+    'connectors.amqp.queues': SAMPLES['connectors.amqp.queues']!.invalid,
   };
-  expect(await refusalOf(changed, 'disk')).toContain("inequivalent arg 'x-max-length'");
+  expect(await refusalOf(changed, 'disk')).toContain("invalid arg 'x-max-length'");
   const running = await serve(declared, 'disk');
   onTestFinished(() => running.stop(0));
   expect(running.broker.aliases()).toEqual([]);
