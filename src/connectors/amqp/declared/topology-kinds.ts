@@ -11,11 +11,10 @@ import {
   type Definition,
   type ResourceLink,
 } from '../../kit/resources/resources.ts';
-import { typeOfSetting } from '../channel/operations/queue-declare.ts';
 import { DELAYS_SUFFIX } from '../config.ts';
 import { tableToJson } from '../mapping/json-headers.ts';
 import { PREFIX } from '../mapping/queue-channel.ts';
-import { withDefaultType } from '../mapping/queue-type.ts';
+import { typeOfSetting, withDefaultType } from '../mapping/queue-type.ts';
 import { isDelayed, type Exchange, type Queue } from '../model/types.ts';
 import type { AdminContext } from '../shovels/running.ts';
 import { resourceKey } from '../topology/records.ts';

@@ -130,3 +130,12 @@ export function checkServerNamed(table: FieldTable): void {
   if (type === 'classic') return;
   throw new ReplyError(406, `Cannot declare a server-named queue for type ${MODULES[type]}`);
 }
+
+/** With the default setting, `classic`, no `x-queue-type` is added to the arguments. */
+export function typeOfSetting({
+  defaultQueueType,
+}: {
+  readonly defaultQueueType: QueueType;
+}): QueueType | undefined {
+  return defaultQueueType === 'classic' ? undefined : defaultQueueType;
+}

@@ -7,12 +7,11 @@ import type { Actor } from '../../kit/resources/resources.ts';
 import { invalidArgument } from '../errors.ts';
 import { DELETED_TOPIC, resourceName, type Collection } from '../names/resource-names.ts';
 import { PUBLISHER_OPERATIONS } from '../publisher/operations/index.ts';
-import { MUTABLE_TOPIC_FIELDS } from '../publisher/operations/update-topic.ts';
+import { MUTABLE_SUBSCRIPTION_FIELDS, MUTABLE_TOPIC_FIELDS } from '../requests/mutable-fields.ts';
 import { requireAccess } from '../requests/access.ts';
 import { DELETED_SCHEMA } from '../schemas/names.ts';
 import type { GcpServices } from '../services.ts';
 import { SUBSCRIBER_OPERATIONS } from '../subscriber/operations/index.ts';
-import { MUTABLE_SUBSCRIPTION_FIELDS } from '../subscriber/operations/update-subscription.ts';
 import {
   SubscriptionSchema,
   TopicSchema,

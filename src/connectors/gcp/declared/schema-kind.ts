@@ -14,7 +14,8 @@ import { parseResourceName } from '../names/resource-names.ts';
 import { requireAccess } from '../requests/access.ts';
 import { commitSchema } from '../schemas/operations/commit-schema.ts';
 import { createSchema } from '../schemas/operations/create-schema.ts';
-import { deleteSchema, topicsWithSchema } from '../schemas/operations/delete-schema.ts';
+import { deleteSchema } from '../schemas/operations/delete-schema.ts';
+import { topicsWithSchema } from '../schemas/topics-with-schema.ts';
 import { compileRequested } from '../schemas/problems.ts';
 import type { SchemaServices } from '../schemas/revisions.ts';
 import {

@@ -1,10 +1,14 @@
-import type { AmqpConfig } from '../../config.ts';
 import { announcedRules } from '../../rabbitmq-versions.ts';
 import { Equivalence } from '../../topology/equivalence.ts';
 import { checkQueueArguments, COMPARED_QUEUE_ARGUMENTS } from '../../mapping/queue-arguments.ts';
-import { checkQueueType, checkServerNamed, withDefaultType } from '../../mapping/queue-type.ts';
+import {
+  checkQueueType,
+  checkServerNamed,
+  typeOfSetting,
+  withDefaultType,
+} from '../../mapping/queue-type.ts';
 import { unusedChannel } from '../../topology/channel-settings.ts';
-import { type Queue, type QueueDefinition, type QueueType, consumerCount } from '../../model/types.ts';
+import { type Queue, type QueueDefinition, consumerCount } from '../../model/types.ts';
 import { type FieldTable, stringField } from '../../wire/field-table.ts';
 import type { MethodArgs } from '../../wire/methods.ts';
 import { ReplyError } from '../../wire/reply.ts';
@@ -159,11 +163,6 @@ function checkDeprecated({ config, strict }: ChannelHost, channel: string, args:
     const problem = `Queue '${args.queue}' has x-queue-master-locator. Use x-queue-leader-locator.`;
     strict.hit(AMQP_POINTS['rabbitmq-master-locator'], channel, problem, refusal('queue_master_locator'));
   }
-}
-
-/** With the default setting, `classic`, no `x-queue-type` is added to the arguments. */
-export function typeOfSetting({ defaultQueueType }: AmqpConfig): QueueType | undefined {
-  return defaultQueueType === 'classic' ? undefined : defaultQueueType;
 }
 
 function serverNamed(channel: AmqpChannel): string {

@@ -11,16 +11,7 @@ import {
   type UpdateTopicRequest,
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 import { keepLog } from '../log-retention.ts';
-
-export const MUTABLE_TOPIC_FIELDS: ReadonlySet<string> = new Set([
-  'labels',
-  'message_retention_duration',
-  'message_storage_policy',
-  'kms_key_name',
-  'schema_settings',
-  'ingestion_data_source_settings',
-  'message_transforms',
-]);
+import { MUTABLE_TOPIC_FIELDS } from '../../requests/mutable-fields.ts';
 
 const RULE = {
   request: 'UpdateTopicRequest',

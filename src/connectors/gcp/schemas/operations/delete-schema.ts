@@ -1,18 +1,12 @@
 import { create } from '@bufbuild/protobuf';
 import { EmptySchema, type Empty } from '@bufbuild/protobuf/wkt';
-import type { Change, RegistryIndex } from '../../../../core/registry/types.ts';
-import { TOPIC_KIND, topicInfo, topicRecord, type TopicInfo } from '../../registry/records.ts';
+import type { Change } from '../../../../core/registry/types.ts';
+import { TOPIC_KIND, topicRecord, type TopicInfo } from '../../registry/records.ts';
 import type { DeleteSchemaRequest } from '../../wire/gen/google/pubsub/v1/schema_pb.ts';
 import { DELETED_SCHEMA, parseSchemaName } from '../names.ts';
-import { nameOfKey } from '../../../kit/access/namespaces.ts';
 import { DEFINITION_KIND, definitionKey, SCHEMA_KIND, type SchemaInfo } from '../records.ts';
 import type { SchemaServices } from '../revisions.ts';
-
-/** Groups by the schema's id, without its project. */
-const BY_SCHEMA: RegistryIndex = {
-  kind: TOPIC_KIND,
-  groupOf: (entry) => schemaOf(topicInfo(entry)).split('/')[3],
-};
+import { topicsWithSchema } from '../topics-with-schema.ts';
 
 /**
  * Deletes a schema and its revisions. Topics that use it then show `_deleted-schema_` and refuse
@@ -26,12 +20,6 @@ export async function deleteSchema(services: SchemaServices, request: DeleteSche
   return create(EmptySchema);
 }
 
-export function topicsWithSchema({ broker, catalog }: SchemaServices, id: string): readonly TopicInfo[] {
-  return [...broker.registry.scanGroup(BY_SCHEMA, nameOfKey(id))]
-    .map(topicInfo)
-    .filter((topic) => catalog.projects.linkedKey(topic.id, schemaOf(topic), 'schemas') === id);
-}
-
 function removals({ id, version, revisions }: SchemaInfo): readonly Change[] {
   return [
     { do: 'remove', kind: SCHEMA_KIND, key: id, expected: version },
@@ -41,10 +29,6 @@ function removals({ id, version, revisions }: SchemaInfo): readonly Change[] {
       key: definitionKey(id, revision.id),
     })),
   ];
-}
-
-function schemaOf({ resource }: TopicInfo): string {
-  return resource.schemaSettings?.schema ?? DELETED_SCHEMA;
 }
 
 function withoutSchema({ id, version, resource, record }: TopicInfo): Change {

@@ -10,22 +10,7 @@ import {
 } from '../../wire/gen/google/pubsub/v1/pubsub_pb.ts';
 import { storeSubscription } from '../subscription-changes.ts';
 import { withTopicRetention } from '../subscription-view.ts';
-
-export const MUTABLE_SUBSCRIPTION_FIELDS: ReadonlySet<string> = new Set([
-  'push_config',
-  'bigquery_config',
-  'cloud_storage_config',
-  'bigtable_config',
-  'ack_deadline_seconds',
-  'retain_acked_messages',
-  'message_retention_duration',
-  'labels',
-  'expiration_policy',
-  'dead_letter_policy',
-  'retry_policy',
-  'enable_exactly_once_delivery',
-  'message_transforms',
-]);
+import { MUTABLE_SUBSCRIPTION_FIELDS } from '../../requests/mutable-fields.ts';
 
 const RULE = {
   request: 'UpdateSubscriptionRequest',
