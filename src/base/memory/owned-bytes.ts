@@ -16,7 +16,20 @@ export function ownedCopy(bytes: Uint8Array): Buffer {
 
 /** For bytes that nobody overwrites: copies them only if they are a small part of their buffer. */
 export function unpinned<T extends Uint8Array>(bytes: T): T | Buffer {
-  return bytes.buffer.byteLength > bytes.length * PINNED_FACTOR_MAX ? ownedCopy(bytes) : bytes;
+  return pinsTooMuch(bytes.buffer, bytes.length) ? ownedCopy(bytes) : bytes;
+}
+
+/** Like `unpinned`, for views that are kept and released together. Those that share a buffer count as one. */
+export function unpinnedTogether(views: readonly Uint8Array[]): Uint8Array[] {
+  const usedBytes = new Map<ArrayBufferLike, number>();
+  for (const { buffer, length } of views) usedBytes.set(buffer, (usedBytes.get(buffer) ?? 0) + length);
+  return views.map((view) =>
+    pinsTooMuch(view.buffer, usedBytes.get(view.buffer) ?? 0) ? ownedCopy(view) : view,
+  );
+}
+
+function pinsTooMuch(buffer: ArrayBufferLike, usedBytes: number): boolean {
+  return buffer.byteLength > usedBytes * PINNED_FACTOR_MAX;
 }
 
 /**

@@ -1,6 +1,6 @@
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { unpinned } from '../../base/memory/owned-bytes.ts';
+import { unpinned, unpinnedTogether } from '../../base/memory/owned-bytes.ts';
 import type { MemoryAccount } from '../../base/memory/account.ts';
 import { findHolder, Holder, linkHolder } from '../../base/memory/holder.ts';
 import { peerAddress } from './client-connection.ts';
@@ -51,12 +51,36 @@ export function writeOutput(
   done?: WriteCallback,
   encoding?: BufferEncoding,
 ): boolean {
+  const kept = typeof chunk !== 'string' && mustWait(stream) ? unpinned(chunk) : chunk;
+  return writeCharged(stream, kept, done, encoding);
+}
+
+/** Like `writeOutput`, for the pieces of one answer, of which many may be views of one buffer. `done` follows the last. */
+export function writePieces(stream: Duplex, pieces: readonly Uint8Array[], done?: WriteCallback): void {
+  let left = pieces.length;
+  const write = (piece: Uint8Array): void =>
+    void writeCharged(stream, piece, --left === 0 ? done : undefined, undefined);
+  for (const piece of pieces) {
+    if (mustWait(stream)) break;
+    write(piece);
+  }
+  if (left > 0) for (const piece of unpinnedTogether(pieces.slice(-left))) write(piece);
+}
+
+/** A chunk that waits for a slow client is charged only its length, so it must not keep a larger buffer alive. */
+function mustWait(stream: Duplex): boolean {
+  return stream.writableCorked === 0 ? stream.writableLength > 0 : stream.writableNeedDrain;
+}
+
+function writeCharged(
+  stream: Duplex,
+  chunk: Uint8Array | string,
+  done: WriteCallback | undefined,
+  encoding: BufferEncoding | undefined,
+): boolean {
   const holder = findHolder(stream);
   const then = trackWrite(holder, done && ((error) => scopeOf(stream).run(() => done(error))));
-  // A chunk that waits for a slow client is charged only its length, so it must not keep a larger buffer alive.
-  const mustWait = stream.writableCorked === 0 ? stream.writableLength > 0 : stream.writableNeedDrain;
-  const kept = mustWait && typeof chunk !== 'string' ? unpinned(chunk) : chunk;
-  const hasRoom = encoding === undefined ? stream.write(kept, then) : stream.write(kept, encoding, then);
+  const hasRoom = encoding === undefined ? stream.write(chunk, then) : stream.write(chunk, encoding, then);
   holder?.measureOutput();
   return hasRoom;
 }

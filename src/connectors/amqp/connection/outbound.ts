@@ -3,7 +3,7 @@ import type { Consumer } from '../channel/consuming/consumer.ts';
 import { AMQP_LIMITS } from '../config.ts';
 import { FrameWriter } from '../wire/frame-writer.ts';
 import type { FlushQueue } from './flush-queue.ts';
-import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { writePieces } from '../../../transport/net/socket-memory.ts';
 import { eventsOf, scopeOf, type Scope } from '../../../transport/net/connection-scope.ts';
 
 /**
@@ -57,7 +57,7 @@ export class Outbound {
       return;
     }
     if (buffers.length > 1) socket.cork();
-    for (const buffer of buffers) writeOutput(socket, buffer);
+    writePieces(socket, buffers);
     if (buffers.length > 1) socket.uncork();
     this.#giveCredit();
   }

@@ -13,7 +13,7 @@ import { FrameReader } from './frames.ts';
 import type { Handlers } from './handler.ts';
 import { releasePages } from './page-buffers.ts';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.ts';
-import { writeOutput } from '../../../transport/net/socket-memory.ts';
+import { writePieces } from '../../../transport/net/socket-memory.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.ts';
 import { eventsOf } from '../../../transport/net/connection-scope.ts';
@@ -42,8 +42,7 @@ function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
   const release = (error?: Error | null): void => {
     if (!error) releasePages(response);
   };
-  for (const [i, chunk] of response.entries())
-    writeOutput(socket, chunk, mayRelease && i === response.length - 1 ? release : undefined);
+  writePieces(socket, response, mayRelease ? release : undefined);
 }
 
 /** One connection. It starts requests in order, and writes their responses in that order. */
