@@ -182,6 +182,18 @@ describe('a Kafka topic and KubeMQ clients', () => {
     expect(await api.values('confused')).toEqual(['hello']);
   });
 
+  it('refuses only those messages of a batch that name a topic as a queue', async () => {
+    const good = { Channel: 'batched', Body: Buffer.from('x') };
+    const toTopic = { ...good, Channel: 'kafka.batched' };
+    const deadToTopic = { ...good, Policy: { MaxReceiveQueue: 'kafka.batched' } };
+    const batch = [good, toTopic, toTopic, good, deadToTopic, deadToTopic, good];
+    const { Results } = await nativeOf(server()).sendBatch(batch);
+    expect(Results.map(({ Error }) => Error.includes('as a queue'))).toEqual(
+      batch.map((one) => one !== good),
+    );
+    expect(server().broker.queueStats(channelName('batched'))).toMatchObject({ ready: 3 });
+  });
+
   it("reports a stored queue with the topic's name as a stray queue, which stays readable", async () => {
     await api.topic('strayed');
     const channel = channelName('kafka.strayed');

@@ -11,7 +11,7 @@ import type { SendOutcome } from '../../../core/queue-types.ts';
 import { requireNeeds } from '../../kit/access/declarations.ts';
 import { sendInParts } from '../../kit/fan-out/fan-out.ts';
 import { NATIVE_RIGHTS } from '../rights.ts';
-import { requireQueueNames } from './queue-names.ts';
+import { haveSameQueueNames, requireQueueNames } from './queue-names.ts';
 
 /**
  * Shared by the three send methods. It validates every message, stores the valid ones
@@ -32,15 +32,17 @@ export async function sendQueueMessages(
   const results: SendQueueMessageResult[] = [];
   const outgoing: OutgoingMessage[] = [];
   const places: number[] = [];
+  let accepted: QueueMessage | undefined;
   for (const [place, message] of messages.entries()) {
     const problem = queueMessageProblem(message);
-    const error = problem === undefined ? refusalOf(service, message) : undefined;
+    const error = problem === undefined ? refusalOf(service, message, accepted) : undefined;
     if (error !== undefined) {
       reportRefused(service, message, error);
       results[place] = sendResult(message, { ok: false, error });
     } else if (problem === undefined) {
       outgoing.push(outgoingQueueMessage(message));
       places.push(place);
+      accepted = message;
     } else {
       service.counters.requests_refused++;
       reportRefused(service, message, problem);
@@ -102,10 +104,15 @@ async function storeInParts(
   });
 }
 
-function refusalOf(service: NativeService, message: QueueMessage): BrokerError | undefined {
+/** `accepted` is an earlier message of the batch. Its names need no second check, which would search every protocol's prefixes again. */
+function refusalOf(
+  service: NativeService,
+  message: QueueMessage,
+  accepted: QueueMessage | undefined,
+): BrokerError | undefined {
   try {
     requireNeeds(service.client, NATIVE_RIGHTS.SendQueueMessage.each.message, message);
-    requireQueueNames(service, message);
+    if (accepted === undefined || !haveSameQueueNames(accepted, message)) requireQueueNames(service, message);
     return undefined;
   } catch (caught) {
     return BrokerError.from(caught);

@@ -13,6 +13,11 @@ export function requireQueueNames(
     requireQueueName(policy.maxReceiveQueue as ChannelName);
 }
 
+/** Whether `requireQueueNames` checks the same names for both. */
+export function haveSameQueueNames(first: QueueMessage, second: QueueMessage): boolean {
+  return first.channel === second.channel && first.policy?.maxReceiveQueue === second.policy?.maxReceiveQueue;
+}
+
 /** Returns the name for a receiver, who would create the queue. One that exists stays readable, whatever its name. */
 export function readableQueue(
   { ownBroker, requireQueueName }: NativeService,
