@@ -101,7 +101,7 @@ export const gcpConfigSchema = v.object({
         /^\s*([^\s,]+\s*,|[^\s,:]+\s*$)/,
         'a project followed by its topics, such as my-project,topic:subscription',
       ),
-      'Topics and subscriptions to create at every start if they are missing, each item as `project,topic,topic:subscription:subscription`.',
+      'The declared topics and subscriptions, each item as `project,topic,topic:subscription:subscription`.',
     ),
     { name: 'PUBSUB_PROJECT', isNumbered: true, warns: true },
   ),

@@ -15,11 +15,11 @@ export const channelDefinition = structure({ name: filledText });
 export const declaredChannelsSchema = v.object({
   queues: declarationsSetting(
     channelDefinition,
-    'Native queues to create at every start if they are missing. Each is a name, or has `name`.',
+    'The declared native queues. Each is a name, or has `name`.',
   ),
   logs: declarationsSetting(
     channelDefinition,
-    'Events Store channels to create at every start if they are missing. Each is a name, or has `name`.',
+    'The declared Events Store channels. Each is a name, or has `name`.',
   ),
 });
 

@@ -42,12 +42,9 @@ const serviceBus = v.object({
     256,
     'Size of one message, for entities without their own `maxMessageSizeInKilobytes`.',
   ),
-  queues: declarationsSetting(queueDefinition, 'Queues to create at every start.'),
-  topics: declarationsSetting(topicDefinition, 'Topics to create at every start.'),
-  subscriptions: declarationsSetting(
-    subscriptionDefinition,
-    'Subscriptions to create at every start, with their rules.',
-  ),
+  queues: declarationsSetting(queueDefinition, 'The declared queues.'),
+  topics: declarationsSetting(topicDefinition, 'The declared topics.'),
+  subscriptions: declarationsSetting(subscriptionDefinition, 'The declared subscriptions, with their rules.'),
 });
 
 export const settings = v.object({ connectors: v.object({ serviceBus }) });

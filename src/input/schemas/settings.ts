@@ -160,7 +160,7 @@ export function listSetting<S extends v.GenericSchema>(item: S, description: str
   return setting(v.pipe(v.array(item), v.readonly()), [], description, notes);
 }
 
-/** What is made at every start: a list of structures. */
+/** A list of declarations. */
 export function declarationsSetting<S extends v.GenericSchema>(item: S, description: string) {
   return listSetting(orPlainName(item), description, { declarations: true });
 }

@@ -136,9 +136,7 @@ export const shutdownSettings = v.object({
 
 export const aliasesSetting = listSetting(
   structure({ alias: filledText, channel: filledText }),
-  'Additional names for channels, applied at every start, so that clients of different protocols can share a queue. ' +
-    'As text: `alias=channel,alias=channel`. Aliases are stored: removing one here does not delete it, but `polymq ' +
-    'alias remove` does.',
+  'Additional names for channels, so that clients of different protocols can share a queue. As text: `alias=channel,alias=channel`.',
 );
 
 export type StoreConfig = v.InferOutput<typeof storeSettings>;

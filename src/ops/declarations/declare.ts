@@ -120,7 +120,7 @@ export class Declarer {
       return { item, id: known, before };
     }
     await kind.create(this.#run.actor, item.withoutReferences ?? item.definition);
-    return { item, id: this.#presentOf(item).id, before: undefined };
+    return { item, id: kind.idOf(item.definition) ?? this.#presentOf(item).id, before: undefined };
   }
 
   #presentOf(item: Item): { readonly id: string; readonly present: Present } {

@@ -117,7 +117,7 @@ export type DestinationDefinition = v.InferOutput<typeof destinationDefinition>;
 
 export const declaredDestinations = listSetting(
   destinationDefinition,
-  'EventBridge API destinations to create at every start if they are missing. Each has `name`, `url` and `auth` (`basic`, `apiKey` or ' +
+  'The declared EventBridge API destinations. Each has `name`, `url` and `auth` (`basic`, `apiKey` or ' +
     '`oauth`), and may have `method` and `ratePerSecond`.',
   { declarations: true, secret: true },
 );
@@ -130,7 +130,7 @@ const declaredBus = structure({
 
 export const declaredBuses = declarationsSetting(
   declaredBus,
-  'EventBridge buses to create at every start if they are missing. Each is a name, or has `name`, `description`, `tags`, `rules` and ' +
+  'The declared EventBridge buses. Each is a name, or has `name`, `description`, `tags`, `rules` and ' +
     '`archives`. List `default` to give the default bus rules. A rule has `name`, a `pattern` or a `schedule`, and `targets`. With ' +
     'namespaces, a bus may have `region` and `accountId`.',
 );

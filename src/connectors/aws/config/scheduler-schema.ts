@@ -80,13 +80,13 @@ export type TargetDefinition = v.InferOutput<typeof target>;
 
 export const declaredScheduleGroups = declarationsSetting(
   groupDefinition,
-  'Schedule groups to create at every start if they are missing. Each is a name, or has `name` and `tags`. The groups that ' +
+  'The declared schedule groups. Each is a name, or has `name` and `tags`. The groups that ' +
     'the declared schedules name need not be listed.',
 );
 
 export const declaredSchedules = declarationsSetting(
   declaredSchedule,
-  'EventBridge Scheduler schedules to create or update at every start. Each has `name`, `expression` and `target`, and may have ' +
+  'The declared EventBridge Scheduler schedules. Each has `name`, `expression` and `target`, and may have ' +
     '`group`, `timezone`, `start`, `end`, `flexibleWindowMinutes`, `enabled` and `description`. With namespaces, it may have ' +
     '`region` and `accountId`.',
 );

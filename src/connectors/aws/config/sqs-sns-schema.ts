@@ -111,14 +111,14 @@ export type SubscriptionDefinition = v.InferOutput<typeof subscriptionDefinition
 
 export const declaredQueues = declarationsSetting(
   declaredQueue,
-  'SQS queues to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
+  'The declared SQS queues. Each is a name, or has `name`, `attributes`, `tags` and ' +
     '`deadLetter` (`queue`, `maxReceiveCount`). What is not listed has its default. With ' +
     'namespaces, it may have `region` and `accountId`.',
 );
 
 export const declaredTopics = declarationsSetting(
   declaredTopic,
-  'SNS topics to create at every start if they are missing. Each is a name, or has `name`, `attributes`, `tags` and ' +
+  'The declared SNS topics. Each is a name, or has `name`, `attributes`, `tags` and ' +
     '`subscriptions`. A subscription has a `queue`, a `url` or a `function`, and may have `attributes`. With namespaces, a ' +
     'topic may have `region` and `accountId`.',
 );

@@ -87,18 +87,18 @@ export const subscriptionDefinition = openStructure({ name: filledText, topic: f
 
 export const declaredSchemas = declarationsSetting(
   structure({ name: filledText, project, type: oneOf(['AVRO', 'PROTOCOL_BUFFER']), definition: filledText }),
-  'Schemas to create at every start if they are missing. Each has `name` (an id), `type`, `definition` and an optional `project`. ' +
+  'The declared schemas. Each has `name` (an id), `type`, `definition` and an optional `project`. ' +
     'A definition that differs from the latest revision is committed as a new one.',
 );
 
 export const declaredTopics = declarationsSetting(
   writtenAs(topicDefinition, { ...TOPIC_FORM, ...PLAIN_NAME }),
-  'Topics to create at every start if they are missing. Each is a name, or has `name` (an id or a full resource name), an ' +
+  'The declared topics. Each is a name, or has `name` (an id or a full resource name), an ' +
     'optional `project` and any fields of the REST API. What is not listed has its default.',
 );
 
 export const declaredSubscriptions = declarationsSetting(
   writtenAs(subscriptionDefinition, SUBSCRIPTION_FORM),
-  'Subscriptions to create at every start if they are missing. Each has `name` and `topic` (ids or full resource names), an ' +
+  'The declared subscriptions. Each has `name` and `topic` (ids or full resource names), an ' +
     'optional `project` and any fields of the REST API. What is not listed has its default, except that it never expires.',
 );
