@@ -5,7 +5,9 @@ import { stringify } from 'yaml';
 import { natsConfig } from '../src/app/cli/cluster-init/nats-config.ts';
 import { SECURED_SETTINGS } from '../src/app/cli/security/secured-setup.ts';
 import { LOGIN_KEYS } from '../src/app/implied-defaults.ts';
+import { DESCRIPTORS } from '../src/app/serving/connectors.ts';
 import { SETTINGS } from '../src/app/settings.ts';
+import { declaringKeys } from '../src/app/sources/declaration-files.ts';
 
 const DEPLOY = join(import.meta.dirname, '../deploy');
 
@@ -70,10 +72,17 @@ function otherKeys(): string {
   );
 }
 
+/** Every key of the lists that declare resources. */
+function declaringLists(): string {
+  const lists = SETTINGS.filter(({ key }) => declaringKeys(DESCRIPTORS).includes(key));
+  return stringify(lists.flatMap(({ key, otherKeys: others }) => [key, ...others]));
+}
+
 /** The text of each file, by its path. */
 export function chartFiles(): ReadonlyMap<string, string> {
   const files = [
     ['nats.conf', 'what `polymq cluster init` writes', natsConfigOfPod()],
+    ['declarations.yaml', 'the settings that declare resources', declaringLists()],
     ['logins.yaml', 'the settings that turn logins on', loginSettings()],
     ['other-keys.yaml', 'the settings that have several keys', otherKeys()],
     ['secured.yaml', 'what `polymq secure` writes', securedSettings()],

@@ -86,7 +86,8 @@ listeners:
 # If you choose the partitions of a new cluster, also add CONNECTORS_AMQP_SPREAD_VHOSTS: '*', which spreads AMQP's queues over the nodes.
 settings: {}
 
-# The configuration file, written as YAML here or passed with `--set-file config=polymq.yaml`. It is stored in a ConfigMap.
+# The configuration file, written as YAML here or passed with `--set-file config=polymq.yaml`. It is stored in ConfigMaps.
+# A change of its queues, topics, routes and other resources restarts no pod.
 config: null
 # A Secret with the configuration file under the key polymq.yaml, instead of `config`. If the file turns on TLS, also set tls.existingSecret.
 # With secure.enabled, the file must declare the chart's users. See docs/kubernetes.md.

@@ -96,7 +96,7 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it('runs a single node as a StatefulSet with a volume', async () => {
     const { kinds, workload, config } = render({ persistence: { size: '50Gi', storageClass: 'fast' } });
-    expect(kinds).toEqual(['Service', 'Service', 'StatefulSet']);
+    expect(kinds).toEqual(['ConfigMap', 'Service', 'Service', 'StatefulSet']);
     expect(workload.spec).toMatchObject({
       replicas: 1,
       volumeClaimTemplates: [
@@ -117,11 +117,20 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
 
   it('runs a cluster as a Deployment on the given NATS servers', async () => {
     const { kinds, workload, pod, config } = render(CLUSTER);
-    expect(kinds).toEqual(['ConfigMap', 'ConfigMap', 'Deployment', 'PodDisruptionBudget', 'Service']);
+    expect(kinds).toEqual([
+      'ConfigMap',
+      'ConfigMap',
+      'ConfigMap',
+      'Deployment',
+      'PodDisruptionBudget',
+      'Service',
+    ]);
     expect(workload.spec).toMatchObject({ replicas: 3, strategy: { rollingUpdate: { maxSurge: 0 } } });
     expect(pod.spec).toHaveProperty('affinity.podAntiAffinity');
     // A local volume would make `kubectl drain` refuse the pod.
-    expect(pod.spec.volumes ?? []).toEqual([]);
+    expect(pod.spec.volumes).toEqual([
+      { name: 'declarations', configMap: { name: 'shop-polymq-declarations' } },
+    ]);
     expect(await config()).toMatchObject({
       store: { engine: 'nats' },
       nats: { ...CLUSTER.cluster.nats, name: 'polymq', installation: 'shop-polymq.default.svc' },
@@ -274,7 +283,10 @@ describe.skipIf(helm === undefined)('the Helm chart', () => {
     expect(pod.spec).toMatchObject({
       priorityClassName: 'high',
       securityContext: { runAsUser: 2000, runAsNonRoot: true },
-      containers: [{ name: 'polymq', args: ['serve'] }, { name: 'sidecar' }],
+      containers: [
+        { name: 'polymq', args: ['serve', '--config=/etc/polymq/declarations/polymq.yaml'] },
+        { name: 'sidecar' },
+      ],
     });
     expect(pod.spec).not.toHaveProperty('securityContext.fsGroup');
     expect(env).toMatchObject({ POLYMQ_API: 'http://other', A: 'b', STORE_PATH: '/data' });

@@ -1,7 +1,7 @@
 // Renders the Helm chart, and finds the settings that its broker would have.
 import { spawnSync, type SpawnSyncReturns } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { afterAll, expect } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import type { Config } from '../../../src/app/settings.ts';
@@ -14,6 +14,7 @@ export interface Named {
 }
 
 interface Container {
+  readonly args: readonly string[];
   readonly env: readonly (Named & {
     readonly value?: string;
     readonly valueFrom?: Partial<
@@ -104,14 +105,22 @@ export function chartRenderer(base: object = {}) {
     const pod = workload.spec.template;
     const [container] = pod.spec.containers;
     const env = environmentOf(container, manifests, existing);
-    const config = (): Promise<Config> => {
-      const file = join(scratch.path, 'polymq.yaml');
-      const name = pod.spec.volumes?.find((volume) => volume.name === 'config')?.configMap?.name;
+    /** Writes the file that the container has at this path, and returns where it is on this machine. */
+    const mounted = (path: string): string => {
+      const mount = container.volumeMounts?.find(({ mountPath }) => mountPath === dirname(path));
+      const name = pod.spec.volumes?.find((volume) => volume.name === mount?.name)?.configMap?.name;
+      const file = join(scratch.path, path);
+      mkdirSync(dirname(file), { recursive: true });
       writeFileSync(file, find('ConfigMap', name ?? '')?.data?.['polymq.yaml'] ?? '{}');
-      return deployedConfig({ ...IMAGE_VARIABLES, ...env }, { file });
+      return file;
     };
+    const files = () => ({
+      file: env['POLYMQ_CONFIG'] === undefined ? '' : mounted(env['POLYMQ_CONFIG']),
+      files: container.args.flatMap((one) => /^--config=(.+)/.exec(one)?.slice(1) ?? []).map(mounted),
+    });
+    const config = (): Promise<Config> => deployedConfig({ ...IMAGE_VARIABLES, ...env }, files());
     const kinds = manifests.map(({ kind }) => kind).sort();
-    return { manifests, kinds, find, workload, pod, container, env, config };
+    return { manifests, kinds, find, workload, pod, container, env, files, config };
   }
 
   return { run, render, folder: scratch.path };

@@ -23,19 +23,21 @@ export const IMAGE_VARIABLES = { POLYMQ_SERVE_HOST: '0.0.0.0' };
 
 /**
  * The configuration that a deployment file's variables give. Fails the test when one is not a setting or has a value that the broker
- * refuses. `file` stands in for the configuration file that POLYMQ_CONFIG names on the target machine.
+ * refuses. `file` stands in for the configuration file that POLYMQ_CONFIG names on the target machine, and `files` for
+ * those of `--config`.
  */
 export async function deployedConfig(
   variables: Readonly<Record<string, string>>,
-  { all = false, file = '' } = {},
+  { all = false, file = '', files = [] as readonly string[] } = {},
 ): Promise<Config> {
   const known = new Set([
     ...SETTINGS.flatMap(({ environment, otherEnvironments }) => [environment, ...otherEnvironments]),
     ...OTHER_VARIABLES,
   ]);
   expect(Object.keys(variables).filter((name) => !known.has(name))).toEqual([]);
-  return (await readConfig({ flags: new Map(), environment: { ...variables, POLYMQ_CONFIG: file }, all }))
-    .config;
+  return (
+    await readConfig({ flags: new Map(), environment: { ...variables, POLYMQ_CONFIG: file }, files, all })
+  ).config;
 }
 
 /** The ports that a broker with this configuration opens, in ascending order. */

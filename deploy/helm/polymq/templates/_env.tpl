@@ -41,7 +41,7 @@ A listener is turned on only where neither the configuration file nor another va
 {{- if and $plansPartitions (not (or .Values.existingConfigSecret .Values.existingSecrets .Values.existingConfigMaps)) -}}
   {{- $_ := set $env "NATS_PARTITIONS" "4" -}}
 {{- end -}}
-{{- if or $config .Values.config .Values.existingConfigSecret -}}
+{{- if or (include "polymq.settingsFile" .) .Values.existingConfigSecret -}}
   {{- $_ := set $env "POLYMQ_CONFIG" "/etc/polymq/config/polymq.yaml" -}}
 {{- end -}}
 {{- /* Lets `kubectl exec … -- polymq` find the API on any port, and trust its certificate. */ -}}
@@ -119,9 +119,4 @@ AUTHENTICATION_ENABLE: 'false'
 {{- define "polymq.plansPartitions" -}}
 {{- $inFile := ((include "polymq.config" . | fromYaml).nats).partitions -}}
 {{- if and (eq .Values.mode "cluster") (not (or $inFile (.Values.settings).NATS_PARTITIONS)) }}true{{ end -}}
-{{- end }}
-
-{{/* Each version of the configuration file has its own ConfigMap, so the pods of the previous version never see a new file. */}}
-{{- define "polymq.configName" -}}
-{{ include "polymq.fullname" . }}-{{ include "polymq.config" . | sha256sum | trunc 10 }}
 {{- end }}

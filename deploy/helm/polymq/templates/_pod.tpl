@@ -1,11 +1,18 @@
 {{/* The pod template of both modes. */}}
 {{- define "polymq.pod" -}}
-{{- include "polymq.withOverrides" (list (include "polymq.ownPod" .) .Values.podOverrides) -}}
+{{- $pod := include "polymq.withOverrides" (list (include "polymq.ownPod" .) .Values.podOverrides) | fromYaml -}}
+{{- /* This comes last, because a broker whose overridden arguments lacked the file would remove what it has declared. */ -}}
+{{- if include "polymq.declarationsFile" . -}}
+  {{- $broker := first $pod.spec.containers -}}
+  {{- $_ := set $broker "args" (append ($broker.args | default (list "serve")) "--config=/etc/polymq/declarations/polymq.yaml") -}}
+{{- end -}}
+{{- toYaml $pod -}}
 {{- end }}
 
 {{- define "polymq.ownPod" -}}
 {{- $tls := include "polymq.tls" . | fromYaml -}}
-{{- $hasConfig := include "polymq.config" . -}}
+{{- $hasConfig := include "polymq.settingsFile" . -}}
+{{- $hasDeclarations := include "polymq.declarationsFile" . -}}
 {{- $trustsOwnNats := and (include "polymq.runsNats" .) (include "polymq.isSecured" .) -}}
 {{- $cluster := eq .Values.mode "cluster" -}}
 {{- $natsSecret := ternary .Values.cluster.nats.credentialsSecret "" $cluster -}}
@@ -79,6 +86,9 @@ spec:
         {{- if or $hasConfig .Values.existingConfigSecret }}
         - { name: config, mountPath: /etc/polymq/config, readOnly: true }
         {{- end }}
+        {{- if $hasDeclarations }}
+        - { name: declarations, mountPath: /etc/polymq/declarations, readOnly: true }
+        {{- end }}
         {{- if $tls.secret }}
         - { name: tls, mountPath: /etc/polymq/tls, readOnly: true }
         {{- end }}
@@ -97,6 +107,9 @@ spec:
     {{- end }}
     {{- if $hasConfig }}
     - { name: config, configMap: { name: {{ include "polymq.configName" . }} } }
+    {{- end }}
+    {{- if $hasDeclarations }}
+    - { name: declarations, configMap: { name: {{ include "polymq.fullname" . }}-declarations } }
     {{- end }}
     {{- range $name, $secret := dict "config" .Values.existingConfigSecret "tls" $tls.secret "nats" $natsSecret }}
     {{- if $secret }}

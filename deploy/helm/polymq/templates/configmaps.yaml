@@ -1,6 +1,9 @@
 {{- $name := include "polymq.fullname" . }}
 {{- $maps := dict }}
-{{- with include "polymq.config" . }}
+{{- with include "polymq.declarationsFile" . }}
+{{- $_ := set $maps (print $name "-declarations") (dict "polymq.yaml" .) }}
+{{- end }}
+{{- with include "polymq.settingsFile" . }}
 {{- $_ := set $maps (include "polymq.configName" $) (dict "polymq.yaml" .) }}
 {{- end }}
 {{- if or .Values.existingSecrets .Values.existingConfigMaps }}
