@@ -7,7 +7,7 @@ import {
 import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { invalidArgument } from '../../core/errors.ts';
 import { claimOf, IMPLIED, keyOf, LEFT_OVER } from './marks.ts';
-import { MissingLinks } from './references.ts';
+import { MissingLinks, type Dependent } from './references.ts';
 import type { Run } from './run.ts';
 import { isSameState } from '../../connectors/kit/declared/states.ts';
 import { changesBetween } from './states.ts';
@@ -119,6 +119,8 @@ export class Declarer {
       if (!this.#run.sees(before) && item.claim !== IMPLIED) this.#run.requireControl(before);
       return { item, id: known, before };
     }
+    if (known !== undefined && kind.sharesIdsWith !== undefined)
+      await this.#displace(item, { kind: kind.sharesIdsWith, id: known });
     await kind.create(this.#run.actor, item.withoutReferences ?? item.definition);
     return { item, id: kind.idOf(item.definition) ?? this.#presentOf(item).id, before: undefined };
   }
@@ -190,15 +192,12 @@ export class Declarer {
     return file === undefined ? undefined : `by ${file}`;
   }
 
-  /** Removes the resource and creates it again. Returns undefined if that has to wait. */
-  async #replace(
-    { item, id, before }: Existing & { readonly before: Present },
-    fields: readonly string[],
-  ): Promise<Pick<Step, 'action' | 'messages'> | undefined> {
+  /** The resources of others that its removal would cut off, and the messages that it would delete. */
+  async #costOfRemoving(
+    resource: Pick<Step, 'kind' | 'id'>,
+  ): Promise<{ readonly foreign: readonly Dependent[]; readonly messages: number | undefined }> {
     const run = this.#run;
-    const { prunes, survey } = run.parts;
-    const resource = { kind: item.kind, id };
-    run.requireControl(before);
+    const { survey } = run.parts;
     const attached = (await run.dependentsOf(resource)).filter(
       ({ relation }) => relation === 'source' || relation === 'target',
     );
@@ -209,6 +208,41 @@ export class Declarer {
     const messages = counts.includes(undefined)
       ? undefined
       : counts.reduce((sum = 0, count = 0) => sum + count);
+    return { foreign, messages };
+  }
+
+  /** Removes a resource that has left the files and has the id which `item` needs, as when a Service Bus queue becomes a topic. */
+  async #displace({ file }: Item, resource: Pick<Step, 'kind' | 'id'>): Promise<void> {
+    const run = this.#run;
+    const { kinds, marks, prunes, survey } = run.parts;
+    const key = keyOf(resource);
+    const present = kinds.present(resource);
+    if (present === undefined || survey.wanted.has(key)) return;
+    const leaving = survey.leaving.find(({ mark }) => keyOf(mark) === key);
+    if (leaving === undefined || leaving.mark.claims.length > leaving.files.length) return;
+    run.requireControl(present);
+    const { declared } = kinds.get(resource.kind);
+    const { foreign, messages } = await this.#costOfRemoving(resource);
+    const taken = `the ${declared.type} '${present.name}', which is no longer declared, has its name`;
+    if (foreign.length > 0)
+      throw invalidArgument(`${taken}, and removing that would cut off ${run.nameDependents(foreign)}`);
+    if (!prunes) throw invalidArgument(`${taken}. \`polymq apply --prune\` removes that first`);
+    this.#hasReplaced = true;
+    await declared.remove(run.actor, resource.id, false);
+    marks.set(key, undefined);
+    run.record({ action: 'remove', ...resource, type: declared.type, name: present.name, file, messages });
+  }
+
+  /** Removes the resource and creates it again. Returns undefined if that has to wait. */
+  async #replace(
+    { item, id, before }: Existing & { readonly before: Present },
+    fields: readonly string[],
+  ): Promise<Pick<Step, 'action' | 'messages'> | undefined> {
+    const run = this.#run;
+    const { prunes } = run.parts;
+    const resource = { kind: item.kind, id };
+    run.requireControl(before);
+    const { foreign, messages } = await this.#costOfRemoving(resource);
     if (!prunes || foreign.length > 0) {
       const why = `${fields.join(', ')} can be changed only by creating it again`;
       const reason =

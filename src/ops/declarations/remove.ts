@@ -43,10 +43,26 @@ export class Remover {
         this.#keepIfNeeded(one);
       }
     }
-    for (const one of this.#going.values()) {
-      await run.yieldTurn();
-      await this.#attempt(one.mark, one.file, () => this.#remove(one));
-      run.advance();
+    for (const ofKind of Map.groupBy(this.#going.values(), ({ mark }) => mark.kind).values())
+      await this.#removeOfKind(ofKind);
+  }
+
+  /** One may be kept only by another that goes too, as a subject is by the schema that refers to it. So those that are kept come last. */
+  async #removeOfKind(all: readonly Undeclared[]): Promise<void> {
+    const run = this.#run;
+    for (let left = all, isLastRound = false; left.length > 0;) {
+      const kept: Undeclared[] = [];
+      for (const one of left) {
+        await run.yieldTurn();
+        const { kind, id } = one.mark;
+        if (!isLastRound && run.parts.kinds.get(kind).declared.whyKept?.(id) !== undefined) kept.push(one);
+        else {
+          await this.#attempt(one.mark, one.file, () => this.#remove(one));
+          run.advance();
+        }
+      }
+      isLastRound = kept.length === left.length;
+      left = kept;
     }
   }
 

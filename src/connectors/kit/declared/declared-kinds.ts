@@ -36,6 +36,8 @@ export interface DeclaredKind<D extends Definition = Definition> {
   readonly kind: string;
   /** Such as `SQS queue`. */
   readonly type: string;
+  /** Another kind, of which no resource can exist beside one of this kind with the same id. */
+  readonly sharesIdsWith?: string | undefined;
   /** The id of the resource that a definition describes. Undefined while the server has yet to assign it. */
   idOf(definition: D): string | undefined;
   present(id: string): Present | undefined;

@@ -67,7 +67,12 @@ export function declaredResources(
         await entities.delete(client, id, { ifEmpty });
       },
     });
-  return { kinds: [kindOf('queue'), kindOf('topic'), kindOf('subscription')], wanted };
+  const kinds = [
+    { ...kindOf('queue'), sharesIdsWith: KIND_OF.topic },
+    { ...kindOf('topic'), sharesIdsWith: KIND_OF.queue },
+    kindOf('subscription'),
+  ];
+  return { kinds, wanted };
 }
 
 /** A topic's own queue has its scheduled messages, and those that it has yet to copy. */
