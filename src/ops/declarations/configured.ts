@@ -57,6 +57,8 @@ export class ConfiguredDeclarations {
   readonly #parts: ConfiguredParts;
   /** The places of the declarations that are tried again. Undefined: all. */
   #retried: ReadonlySet<string> | undefined;
+  /** This node's configuration, as it was judged last. */
+  #own: NodeConfiguration | undefined;
   #timer: Timer | undefined;
   #isStopped = false;
 
@@ -86,6 +88,8 @@ export class ConfiguredDeclarations {
   async accept(node: string, configuration: NodeConfiguration): Promise<boolean> {
     const { newer, older } = await this.standingsOf(configuration, node);
     const applied = await this.#apply(newer, newer, { isStarting: false, only: undefined });
+    // This node's own files may now be the older ones, and what it has skipped of them may no longer be declared.
+    if (applied.isApplied && newer.length > 0 && this.#own !== undefined) this.#retryAfter(this.#own, 0);
     return this.noteStanding(node, older, applied.stopping);
   }
 
@@ -143,6 +147,7 @@ export class ConfiguredDeclarations {
 
   async #applyOwn(own: NodeConfiguration, { delayMs, ...options }: Attempt): Promise<Applied> {
     this.#timer?.cancel();
+    this.#own = own;
     let isDone = false;
     try {
       const { current, newer, older } = await this.standingsOf(own, '');
@@ -222,6 +227,7 @@ export class ConfiguredDeclarations {
 
   #retryAfter(own: NodeConfiguration, delayMs: number): void {
     const { clock, inTurn, log } = this.#parts;
+    this.#timer?.cancel();
     if (this.#isStopped) return;
     const timer = clock.after(delayMs, () => {
       inTurn(async () => {
@@ -229,7 +235,7 @@ export class ConfiguredDeclarations {
         const options = {
           isStarting: false,
           only: this.#retried,
-          delayMs: Math.min(2 * delayMs, RETRY_MS.max),
+          delayMs: Math.min(Math.max(2 * delayMs, RETRY_MS.first), RETRY_MS.max),
         };
         await this.#applyOwn(own, options);
       }).catch((error: unknown) => log.debug('Failed to apply the skipped declarations', { error }));
