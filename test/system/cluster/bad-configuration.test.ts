@@ -1,5 +1,3 @@
-import { rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { InstanceParts } from '../../../src/app/instance.ts';
@@ -288,8 +286,11 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
       };
       for (const node of others) {
         await expect.poll(() => node.status()).toMatchObject({ skippedDeclarations: skipped });
-        expect((await node.cli('cluster', 'status')).out).toContain(`- ${PLACE}: inequivalent arg`);
+        expect((await node.cli('cluster', 'status')).out).toContain(
+          `- ${PLACE}: arguments.x-max-length can be changed only by`,
+        );
       }
+      expect((await leader.cli('problems')).out).toContain('needs-replacement');
       const metrics = async (): Promise<string | undefined> => (await leader.ask('/metrics'))?.text();
       expect(await metrics()).toContain(`polymq_cluster_declaration_skipped{declaration="${PLACE}"} 1`);
       expect(leader.lines.filter((line) => line.startsWith('Skipped a declaration'))).toEqual([
@@ -307,28 +308,33 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
       expect(others.map(({ failure }) => failure)).toEqual([undefined, undefined]);
     });
 
-    it('that a client has caused keeps out only a node whose configuration is new', async () => {
+    it('that a client has caused keeps out no node, whatever its configuration', async () => {
       const cluster = newCluster(partitions);
-      const file = join(around.folder, `definitions-${partitions}.json`);
-      writeFileSync(file, '{"queues":[]}');
-      const values = { ...DECLARED, 'connectors.amqp.definitionsFile': file };
-      const newer = { ...values, 'connectors.amqp.exchanges': ['events'] };
-      const first = await cluster.ready(values);
-      const passedCheck = {};
-      await (await cluster.ready(newer, { passedCheck })).stop();
+      const newer = { ...DECLARED, 'connectors.amqp.exchanges': ['events'] };
+      const first = await cluster.ready(DECLARED);
       await replaceQueue(first, 'orders', LIMITED);
-
-      expect(await cluster.start(newer).refusal).toContain(PLACE);
-      expect(await cluster.start({ ...values, 'connectors.amqp.channelMax': 10 }).refusal).toContain(PLACE);
-      // The same process joins again.
-      await (await cluster.ready(newer, { passedCheck })).stop();
+      await (await cluster.ready({ ...DECLARED, 'connectors.amqp.channelMax': 10 })).stop();
+      const second = await cluster.ready(newer);
+      await expect
+        .poll(async () => (await first.cli('resources', 'get', 'amqp-exchange', 'events')).code)
+        .toBe(0);
       // All nodes restart.
+      await Promise.all([first.stop(), second.stop()]);
+      const restarted = await leaderAmong(await cluster.ready(newer));
+      await expect.poll(() => restarted.status()).toMatchObject({ skippedDeclarations: { count: 1 } });
+    });
+
+    it('with a change that the protocol forbids stops no node, and is named', async () => {
+      const cluster = newCluster(partitions);
+      const first = await cluster.ready(DECLARED);
+      const queues = [{ name: 'orders', arguments: LIMITED }, 'emails'];
+      const second = await cluster.ready({ ...DECLARED, 'connectors.amqp.queues': queues });
+      await expect.poll(async () => (await first.cli('problems')).out).toContain('needs-replacement');
       await first.stop();
-      const restarted = await cluster.ready(values);
-      expect(restarted.lines).toContainEqual(expect.stringContaining('Some declarations conflict'));
-      expect(await restarted.status()).toMatchObject({ skippedDeclarations: { count: 1 } });
-      writeFileSync(file, '{"exchanges":[]}');
-      expect(await cluster.start(values).refusal).toContain(PLACE);
+      await leaderAmong(second);
+      await expect
+        .poll(() => second.status())
+        .toMatchObject({ skippedDeclarations: { declarations: [{ place: PLACE }] } });
     });
 
     it('without the users of the store is refused', async () => {
@@ -347,16 +353,16 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
 
     it('that is skipped is named only to administrators', async () => {
       const cluster = newCluster(partitions);
-      const file = join(around.folder, `removed-${partitions}.json`);
-      writeFileSync(file, '{}');
       const users = [
         { name: 'root', password: 'long-enough', admin: true },
         { name: 'ann', password: 'long-enough', read: ['jobs'] },
       ];
-      const values = { ...AMQP, 'authentication.enable': true, 'authentication.users': users };
+      const values = { ...DECLARED, 'authentication.enable': true, 'authentication.users': users };
       const first = await cluster.ready(values);
-      const second = await cluster.ready({ ...values, 'connectors.amqp.definitionsFile': file });
-      rmSync(file);
+      const second = await cluster.ready({
+        ...values,
+        'connectors.amqp.queues': [{ name: 'orders', arguments: LIMITED }],
+      });
       await first.stop();
       const skippedFor = async (user: string): Promise<unknown> => {
         const response = await second.ask('/api/v1/cluster', {
@@ -364,7 +370,7 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
         });
         return ((await response?.json()) as ClusterStatus | undefined)?.skippedDeclarations;
       };
-      const declarations = [{ place: expect.stringContaining(file) as string }];
+      const declarations = [{ place: PLACE }];
       await expect.poll(() => skippedFor('root')).toMatchObject({ count: 1, declarations });
       expect(await skippedFor('ann')).toMatchObject({ count: 1, declarations: [] });
     });
@@ -377,7 +383,7 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
     });
   });
 
-  it("is refused for a client's transient queue only while that queue lives", async () => {
+  it('waits for the end of a transient queue of its name, and keeps out no node', async () => {
     const cluster = newCluster(3);
     const first = await cluster.ready({
       ...PLAIN,
@@ -387,8 +393,11 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
     await expect
       .poll(async () => (await first.status())?.partitions?.every(({ owner }) => owner !== undefined))
       .toBe(true);
-    expect(await cluster.start(durable).refusal).toContain("inequivalent arg 'durable'");
+    await (await cluster.ready(durable)).stop();
     await first.stop();
-    await expectUntouched(await cluster.ready(durable));
+    const restarted = await cluster.ready(durable);
+    await expectUntouched(restarted);
+    const queue = await restarted.cli('resources', 'get', 'amqp-queue', 'orders', '--json');
+    expect(JSON.parse(queue.out)).toMatchObject({ definition: { durable: true } });
   });
 });
