@@ -27,7 +27,7 @@ const keysOf = <Key extends string>(table: Record<Key, true>): string[] => Objec
 const under = (prefix: string, names: Iterable<string>): string[] =>
   Array.from(names, (name) => prefix + name);
 
-function pathsIn(form: Form): string[] {
+export function pathsIn(form: Form): string[] {
   if (typeof form === 'string' || 'choices' in form) return [];
   if ('items' in form) return pathsIn(form.items);
   const { fields } = form;
