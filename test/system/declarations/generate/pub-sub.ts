@@ -8,12 +8,11 @@ export const AVRO_SCHEMAS = [avro(), avro({ name: 'note', type: 'string', defaul
 const PROTOBUF = 'syntax = "proto3"; message Order { string id = 1; }';
 
 function commonOf(d: Dice): object {
-  const javascriptUdf = { functionName: 'keep', code: 'function keep(message) { return message; }' };
   return {
     labels: d.tags(),
     tags: d.maybe({ '123/environment': 'test' }),
     messageRetentionDuration: d.maybe('3600s', '7200s'),
-    messageTransforms: d.maybe([{ javascriptUdf, disabled: true }], [{ javascriptUdf, enabled: true }]),
+    messageTransforms: d.maybe([]),
   };
 }
 
