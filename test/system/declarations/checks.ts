@@ -44,11 +44,16 @@ export async function expectDeclared(site: Site, file: object, reference: Whole)
   expect(await site.differences()).toEqual(
     waiting.map(({ action, name }) => `${codes[action]} ${name}`).sort(),
   );
-  const kept = waiting.map(keyOf);
-  const deadLetters = kept.map((key) =>
-    key.replace(/^servicebus-(queue|subscription) /, 'servicebus-dead-letter-queue '),
-  );
-  expectSame(await resourcesOf(site), reference.resources, [...kept, ...deadLetters]);
+  const resources = await resourcesOf(site);
+  const kept = waiting.flatMap((step) => [keyOf(step), ...partsOf(step, Object.keys(resources))]);
+  expectSame(resources, reference.resources, kept);
+}
+
+/** The keys of the resources that exist only for the sake of one that waits. */
+function partsOf({ kind, id, name }: Result['waiting'][number], keys: readonly string[]): string[] {
+  if (kind.startsWith('servicebus-')) return [`servicebus-dead-letter-queue ${id}`];
+  if (kind !== 'eventbridge-archive') return [];
+  return keys.filter((key) => key.endsWith(`:Events-Archive-${name}`));
 }
 
 /** One `apply --prune` leaves no trace of any earlier file. */

@@ -100,7 +100,7 @@ describe.skipIf(natsMissing !== undefined)('declarations in a cluster', { timeou
       const follower = await newNode().start();
       await applyAsPlanned(follower, a);
       await expectNoLoss(follower, () => follower.run('apply', b));
-      await expectDeclared(follower, b, await referenceOf(b, hook()));
+      await expectDeclared(leader, b, await referenceOf(b, hook()));
 
       const { registry } = leader.running.broker;
       const marks = (): string => JSON.stringify(registry.list(MARK_KIND));

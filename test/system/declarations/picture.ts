@@ -17,6 +17,9 @@ const UUID = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<=polymq-route-)[0-9a-
 /** Times, salts and what else a broker assigns. */
 const ASSIGNED = /^(revisionId|revisionCreateTime|password_hash|CreatedTimestamp|LastModifiedTimestamp)$/;
 
+/** The default bus is always there and has no settings, but it is listed only after its first use. */
+const DEFAULT_BUS = ['eventbridge-bus default', 'channel eventbridge.default'];
+
 /** Without what a broker assigns, and with each list in one order. */
 export function comparable(value: unknown): unknown {
   if (typeof value === 'string') return value.replaceAll(UUID, 'UUID');
@@ -37,8 +40,8 @@ export function keyOf({ kind, id, name }: { kind: string; id: string; name: stri
 export async function resourcesOf(site: Site): Promise<Picture> {
   const { kinds } = await site.call<{ kinds: { kind: string }[] }>('resource-kinds');
   const picture: Picture = {};
-  // A stray queue is a channel without a resource, and `pictureOf` has the channels.
-  for (const { kind } of kinds.filter((one) => one.kind !== 'stray-queue')) {
+  // A stray queue is a channel without a resource, and `pictureOf` has the channels. MQTT's topics are those that were in use lately.
+  for (const { kind } of kinds.filter((one) => !['stray-queue', 'mqtt-topic'].includes(one.kind))) {
     const { resources } = await site.call<{ resources: { kind: string; id: string; name: string }[] }>(
       `resources?kind=${kind}&max=1000`,
     );
@@ -182,7 +185,9 @@ export async function pictureOf(site: Site): Promise<Whole> {
 /** The entries in which two pictures differ, so that a failure shows only those. */
 export function expectSame(actual: Picture, expected: Picture, except: readonly string[] = []): void {
   const keys = [...new Set([...Object.keys(actual), ...Object.keys(expected)])].filter(
-    (key) => !except.includes(key) && JSON.stringify(actual[key]) !== JSON.stringify(expected[key]),
+    (key) =>
+      ![...except, ...DEFAULT_BUS].includes(key) &&
+      JSON.stringify(actual[key]) !== JSON.stringify(expected[key]),
   );
   const only = (picture: Picture): Picture => Object.fromEntries(keys.map((key) => [key, picture[key]]));
   expect(only(actual)).toEqual(only(expected));
