@@ -7,7 +7,7 @@ import { declaringKeys } from '../sources/declaration-files.ts';
 import { DESCRIPTORS, enabledConnectors, valueAt } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import type { DeclarationSource } from '../sources/declaration-sources.ts';
-import { digestOfPath, isReadOnce } from './file-digest.ts';
+import { digestOfPath, isReadOnce, lastWriteOf } from './file-digest.ts';
 
 const USERS_KEY = 'authentication.users';
 const APPLIED_KEYS = [
@@ -33,7 +33,7 @@ export class ConfigWatch {
   latest: Config;
   /** The sources of `latest`. */
   latestSources: readonly DeclarationSource[];
-  /** Rises with each change of the files, and of those that their declarations name. */
+  /** Rises when the files are written, and when one that their declarations name changes. */
   version = 0;
   /** When `latest` was read, in Unix ms. */
   readAt = Date.now();
@@ -42,8 +42,7 @@ export class ConfigWatch {
   readonly #files: ConfigFiles;
   /** Of the last valid configuration. */
   #digest: string;
-  /** Of the files that its declarations name. */
-  #namedDigest: string;
+  #stamp: string;
   #changedSettings: readonly string[] = [];
   #lastCheck: Promise<unknown> = Promise.resolve();
 
@@ -53,17 +52,17 @@ export class ConfigWatch {
     const files = isPiped ? { ...given, paths: [] } : given;
     const digest = await digestOfAll(files.paths);
     const loaded = await files.read();
-    return new ConfigWatch(loaded, files, digest, await digestOfAll(namedPaths(loaded.config)));
+    return new ConfigWatch(loaded, files, digest, await stampOf(files.paths, loaded.config));
   }
 
-  private constructor(loaded: LoadedConfig, files: ConfigFiles, digest: string, namedDigest: string) {
+  private constructor(loaded: LoadedConfig, files: ConfigFiles, digest: string, stamp: string) {
     this.loaded = loaded;
     this.users = loaded.config.authentication.users;
     this.latest = loaded.config;
     this.latestSources = loaded.sources;
     this.#files = files;
     this.#digest = digest;
-    this.#namedDigest = namedDigest;
+    this.#stamp = stamp;
   }
 
   get hasFiles(): boolean {
@@ -76,9 +75,9 @@ export class ConfigWatch {
       .then(() => this.#readSettings(checkUsers))
       .then(async () => {
         this.#report(log);
-        const namedDigest = await digestOfAll(namedPaths(this.latest));
-        if (namedDigest !== this.#namedDigest) this.version++;
-        this.#namedDigest = namedDigest;
+        const stamp = await stampOf(this.#files.paths, this.latest);
+        if (stamp !== this.#stamp) this.version++;
+        this.#stamp = stamp;
       });
     this.#lastCheck = check.catch(() => undefined);
     return check;
@@ -133,4 +132,8 @@ async function digestOfAll(paths: readonly string[]): Promise<string> {
 
 function namedPaths(config: Config): readonly string[] {
   return enabledConnectors(config).flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
+}
+
+async function stampOf(paths: readonly string[], config: Config): Promise<string> {
+  return `${(await Promise.all(paths.map(lastWriteOf))).join()} ${await digestOfAll(namedPaths(config))}`;
 }

@@ -40,3 +40,12 @@ export async function isReadOnce(path: string): Promise<boolean> {
   const stats = await stat(path).catch(() => undefined);
   return stats !== undefined && !stats.isFile() && !stats.isDirectory();
 }
+
+/** When a file, or any file in a folder, got its present content on this host. A copy may have kept an older modification time. */
+export async function lastWriteOf(path: string): Promise<number> {
+  const names = await readdir(path).catch(() => []);
+  const all = await Promise.all(
+    [path, ...names.map((name) => join(path, name))].map((one) => stat(one).catch(() => undefined)),
+  );
+  return all.reduce((latest, one) => Math.max(latest, one?.ctimeMs ?? 0), 0);
+}

@@ -240,7 +240,7 @@ export class Serving {
           tracer: this.traces.tracer,
           routes: this.#routes,
           openResources: () => this.openResources(),
-          declare: () => this.declarations.restore(),
+          declarations: this.declarations,
         });
       },
       drain: async () => this.testApi?.stop(),

@@ -1,6 +1,5 @@
 // Turns the sources of a configuration into the files that the reconciler applies, and checks those that arrive from elsewhere.
-import { readdir, stat } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { basename, resolve } from 'node:path';
 import type { Log } from '../../base/log.ts';
 import { Slice } from '../../base/slices.ts';
 import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
@@ -10,6 +9,7 @@ import { readEntries, readValue } from '../../ops/config/read-value.ts';
 import { decodeEntries, type EncodedLists } from '../../ops/declarations/encoded-lists.ts';
 import { ENVIRONMENT } from '../../ops/declarations/types.ts';
 import type { VersionedFile } from '../../ops/declarations/versions.ts';
+import { lastWriteOf } from '../reload/file-digest.ts';
 import { DESCRIPTORS, valueAt, type Descriptor } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import type { DeclarationSource } from './declaration-sources.ts';
@@ -84,15 +84,6 @@ function listsBySource({
       }),
     ),
   }));
-}
-
-/** When a file, or any file in a folder, got its present content on this host. A copy may have kept an older modification time. */
-async function lastWriteOf(path: string): Promise<number> {
-  const names = await readdir(path).catch(() => []);
-  const all = await Promise.all(
-    [path, ...names.map((name) => join(path, name))].map((one) => stat(one).catch(() => undefined)),
-  );
-  return all.reduce((latest, one) => Math.max(latest, one?.ctimeMs ?? 0), 0);
 }
 
 /** Checks the lists that a client or another node has sent, as a file's are checked. Rejects with `invalid-argument`. */

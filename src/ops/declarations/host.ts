@@ -48,6 +48,8 @@ export interface ClusterRole {
 
 export class DeclarationHost implements DeclarationAdmin {
   cluster: ClusterRole | undefined;
+  /** How often this node's declarations have changed since it began to lead. */
+  reloads = 0;
   readonly #parts: HostParts;
   #configuration: NodeConfiguration = { versions: [], readAt: 0 };
   #bus: NodeBus = SINGLE_NODE;
@@ -73,9 +75,14 @@ export class DeclarationHost implements DeclarationAdmin {
   /** Sets this node's configuration. One that leads or follows applies it. */
   async configure(configuration: NodeConfiguration): Promise<void> {
     const before = this.#configuration;
-    const digestsOf = ({ versions }: NodeVersions): string =>
-      versions.map((one) => one.name + one.digest).join();
-    if (before.readAt !== 0 && digestsOf(before) === digestsOf(configuration)) return;
+    const isSame = (field: 'digest' | 'writtenAt'): boolean => {
+      const textOf = ({ versions }: NodeVersions): string =>
+        versions.map((one) => `${one.name} ${one[field]}`).join();
+      return before.readAt !== 0 && textOf(before) === textOf(configuration);
+    };
+    // An older file that is written again is a rollback.
+    if (isSame('digest') && isSame('writtenAt')) return;
+    if (!isSame('digest') && this.#broker !== undefined) this.reloads++;
     this.#configuration = configuration;
     if (this.#broker !== undefined) await (await this.#load()).reload(() => this.#configuration);
     else if (this.#isFollowing) this.#offerAfter(0);
@@ -105,7 +112,7 @@ export class DeclarationHost implements DeclarationAdmin {
     return applied;
   }
 
-  /** For the test API's reset, which has removed all resources: applies this node's configuration again. */
+  /** For the test API's reset, which has returned to earlier resources: applies this node's configuration again. */
   async restore(): Promise<void> {
     if (this.#broker !== undefined) await this.lead(this.#broker);
   }

@@ -8,13 +8,22 @@ import { declarationsIn } from '../../connectors/kit/declared/declared-kinds.ts'
 import { isNativeKind, NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
 import type { Actor } from '../../connectors/kit/resources/resources.ts';
 import { internalSubscriptionsOfRoute } from '../../connectors/kit/resources/route-records.ts';
+import { isFormerUser } from '../../core/access/owner.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { isEmpty } from '../../core/queue-state.ts';
 import { retryOnConflict } from '../../core/registry/conflicts.ts';
 import { keyOf, markOf } from '../declarations/marks.ts';
 import { deleteRoute, putRoute, requireControl } from './changes.ts';
 import type { RouteDefinition } from './definition.ts';
-import { findEndpoint, linkToEnd, nameOf, sourceName, targetName, type EndpointName } from './names.ts';
+import {
+  clientOf,
+  findEndpoint,
+  linkToEnd,
+  nameOf,
+  sourceName,
+  targetName,
+  type EndpointName,
+} from './names.ts';
 import type { RouteParts } from './parts.ts';
 import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.ts';
 import type { RunningRoutes } from './running-routes.ts';
@@ -91,7 +100,12 @@ function presentOf(parts: RouteParts, record: RouteRecord): Present {
   return {
     name: definition.name,
     // An operator may pause a declared route, and only the operator resumes it.
-    state: { ...definition, paused: (isPausedByClient !== true && definition.paused) || undefined },
+    state: {
+      ...definition,
+      paused: (isPausedByClient !== true && definition.paused) || undefined,
+      // The next run then makes its caller the owner.
+      owner: isFormerUser(clientOf(parts, record).principal) ? 'a user who was removed' : undefined,
+    },
     // A native channel is created by its first use.
     links: links.filter(({ kind, missingName }) => missingName === undefined || !isNativeKind(kind)),
     isStore: false,

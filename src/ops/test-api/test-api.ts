@@ -17,6 +17,7 @@ import {
 } from './requests.ts';
 import { Waits } from './waits.ts';
 import { FaultApi } from './fault-api.ts';
+import type { DeclarationHost } from '../declarations/host.ts';
 import type { RouteHost } from '../routes/host.ts';
 import { hasWaitingSlices } from '../../base/slices.ts';
 import { TEST_KIT_POINTS } from './strict-points.ts';
@@ -35,8 +36,7 @@ export interface TestApiParts extends ResetParts {
   /** Whether the store was in use before this start. */
   readonly hasStoredData: boolean;
   /** Applies the configured aliases. */
-  /** Creates the resources of the configuration. */
-  readonly declare: () => Promise<void>;
+  readonly declarations: Pick<DeclarationHost, 'reloads' | 'restore'>;
 }
 
 /** Reset, clock and waits, for the HTTP routes and for `polymq/testing`. The methods take unchecked input and reject with BrokerError. */
@@ -45,6 +45,7 @@ export class TestApi {
   readonly #parts: TestApiParts;
   readonly #waits: Waits;
   readonly #resetHooks: (() => void)[] = [];
+  #reloadsAtBaseline = 0;
   #baseline: Baseline | undefined;
   #restorePoints: RestorePoints | undefined;
   /** Whether the baseline may have resources that an earlier run left in the store. */
@@ -192,6 +193,7 @@ export class TestApi {
   }
 
   #takeBaseline(): void {
+    this.#reloadsAtBaseline = this.#parts.declarations.reloads;
     this.#baseline = new Baseline(this.#parts.broker, this.#parts.connectors);
     this.#restorePoints = new RestorePoints(this.#parts, this.#baseline);
   }
@@ -199,10 +201,13 @@ export class TestApi {
   async #restore(): Promise<readonly string[]> {
     const target = this.#restorePoints?.current;
     const warnings = (await target?.restore()) ?? [];
-    if (!this.#hasLeftovers || target !== this.#baseline) return warnings;
+    const { declarations } = this.#parts;
+    const removesAll = this.#hasLeftovers && target === this.#baseline;
+    if (!removesAll && declarations.reloads === this.#reloadsAtBaseline) return warnings;
     // The declared resources cannot be told from the leftovers, so the first reset removes all and declares them again.
-    await this.#baseline?.removeStored();
-    await this.#parts.declare();
+    if (removesAll) await this.#baseline?.removeStored();
+    await declarations.restore();
+    if (target !== this.#baseline) return warnings;
     this.#takeBaseline();
     this.#hasLeftovers = false;
     return warnings;

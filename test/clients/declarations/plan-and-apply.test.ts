@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { urlOf } from '../../support/broker/server.ts';
 import { amqp, aws, useSite } from './rig.ts';
 
 const shop = (routingKey: string, more: object = {}) =>
@@ -184,6 +188,41 @@ describe('plan and apply', () => {
     expect(await site.get('queues/sqs.old')).toMatchObject({ ready: 1 });
   });
 
+  it('keeps an API destination to which an event is still to be delivered', async () => {
+    const site = useSite();
+    await site.start([], { CONNECTORS_AWS_WEBHOOK_ALLOW: 'loopback' });
+    const server = createServer((_request, response) => response.writeHead(503).end()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    onTestFinished(() => void server.close().closeAllConnections());
+    const file = (name: string) =>
+      aws({
+        buses: [
+          {
+            name: 'b',
+            rules: [{ name: 'r', pattern: { source: ['shop'] }, targets: [{ apiDestination: name }] }],
+          },
+        ],
+        apiDestinations: [name, 'unused'].slice(0, name === 'crm' ? 2 : 1).map((one) => ({
+          name: one,
+          url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+          auth: { apiKey: { name: 'x-key', value: 'key' } },
+        })),
+      });
+    await site.apply('shop.yaml', file('crm'));
+    const requested = once(server, 'request');
+    await fetch(urlOf(site.running(), 'aws'), {
+      method: 'POST',
+      headers: { 'x-amz-target': 'AWSEvents.PutEvents', 'content-type': 'application/x-amz-json-1.1' },
+      body: JSON.stringify({
+        Entries: [{ EventBusName: 'b', Source: 'shop', DetailType: 't', Detail: '{}' }],
+      }),
+    });
+    await requested;
+    const { out } = await site.plan('shop.yaml', file('crm2'));
+    expect(out).toMatch(/API destination 'crm' is no longer declared.*with 1 message/);
+    expect(out).toContain("- remove API destination 'unused'");
+  });
+
   it('binds to a declared queue that is kept only in memory', async () => {
     const site = await started();
     const transient = { queues: [{ name: 'outside', durable: false }] };
@@ -283,6 +322,33 @@ describe('rights', () => {
       /ann.*apply ann\.yaml/,
     ])
       expect(out).toMatch(entry);
+  });
+
+  it('pass to the next caller for a route whose owner was removed', async () => {
+    const site = await secured();
+    const added = await site.cli(
+      'users',
+      'add',
+      'bob',
+      '--read',
+      '*',
+      '--write',
+      '*',
+      '--manage',
+      '*',
+      '--json',
+      '--token',
+      ROOT,
+    );
+    const [, token = ''] = /"token":"([^"]+)"/.exec(added.out) ?? [];
+    const file = { ...aws({ queues: ['in', 'out'] }), routes: [{ from: 'sqs.in', to: 'sqs.out' }] };
+    expect((await site.apply('shop.yaml', file, '--token', token)).code).toBe(0);
+    await site.cli('users', 'remove', 'bob', '--token', ROOT);
+    expect((await site.apply('shop.yaml', file, '--token', ROOT)).out).toContain(
+      'owner: "a user who was removed" → not set',
+    );
+    await site.cli('send', 'sqs.in', 'x', '--token', ROOT);
+    await expect.poll(() => site.get('queues/sqs.out', ROOT)).toMatchObject({ ready: 1 });
   });
 
   it("keep a user from reading, adopting or removing another's resources", async () => {

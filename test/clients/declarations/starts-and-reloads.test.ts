@@ -84,6 +84,35 @@ describe("a broker's own files", () => {
     expect([await site.ids('sns-topic'), await site.problems()]).toEqual([['a'], []]);
   });
 
+  it('go back when the older one is written again and reloaded', async () => {
+    const site = useSite();
+    const running = await site.start([site.write('etc/shop.yaml', topics('a'))]);
+    await site.apply('checkout/shop.yaml', topics('a', 'b'));
+    await expect
+      .poll(() => {
+        site.write('etc/shop.yaml', topics('a'));
+        running.reload();
+        return site.ids('sns-topic');
+      })
+      .toEqual(['a']);
+  });
+
+  it("are what the test API's reset returns to, also after a reload", async () => {
+    const site = useSite();
+    const running = await site.start([site.write('shop.yaml', topics('a'))], {
+      TEST_API_ENABLE: 'true',
+      STORE_ENGINE: 'memory',
+    });
+    site.write('shop.yaml', topics('b'));
+    running.reload();
+    await expect.poll(() => site.ids('sns-topic')).toEqual(['b']);
+    for (const name of ['first', 'second']) {
+      await site.cli('resources', 'create', 'sns-topic', name);
+      await running.testApi!.reset({});
+      expect(await site.ids('sns-topic')).toEqual(['b']);
+    }
+  });
+
   it('adopt the resources that they name, and leave the others', async () => {
     const site = useSite();
     await site.start();

@@ -124,9 +124,10 @@ describe('a route that exists before its source', () => {
       AUTHORIZATION_ENABLE: 'true',
       AUTHORIZATION_POLICY_DATA: JSON.stringify([
         { ClientID: 'ann', Channel: '.*\\.(t|top|t.fifo)$', ...rights },
+        { ClientID: 'root', Channel: '.*', ...rights },
       ]),
-      ROUTES: JSON.stringify(TAPPED.map(({ from }) => ({ from, to: 'out' }))),
     });
+    for (const { from } of TAPPED) await new AdminApi(running, 'root').create('route', { from, to: 'out' });
     for (const { kind, definition } of TAPPED) await new AdminApi(running, 'ann').create(kind, definition);
     expect(running.broker.registry.list('polymq.route-tap')).toMatchObject(
       TAPPED.map(() => ({ version: 1 })),
@@ -176,12 +177,12 @@ describe('a backlog that has waited for a missing topic', () => {
 
   it('stays after a restart, until the route is paused and resumed', async () => {
     const start = restartable();
-    const routes = [{ name: 'r', from: 'in', to: 'sns.top' }];
-    let admin = new AdminApi(await start(routes));
+    let admin = new AdminApi(await start([]));
+    await admin.create('route', { name: 'r', from: 'in', to: 'sns.top' });
     await fill(admin);
     await admin.create('sns-topic', { name: 'top' });
     await poll(() => problemOf(admin)).toContain(WAITS);
-    const running = await start(routes);
+    const running = await start([]);
     admin = new AdminApi(running);
     await poll(() => problemOf(admin)).toContain(WAITS);
     for (const paused of [true, false]) await admin.call('PATCH', pathOf('route', 'r'), { paused });
@@ -241,7 +242,8 @@ describe("a route's end", () => {
   it('keeps its kind across a restart, and names it in its definition once that is needed', async () => {
     const start = restartable();
     const route = { name: 'r', from: 'amqp.default.x', to: 'y' };
-    let admin = new AdminApi(await start([route]));
+    let admin = new AdminApi(await start([]));
+    await admin.create('route', route);
     await admin.create('amqp-exchange', { name: 'x', durable: false });
     await admin.create('native-log', { name: 'y' });
     expect((await admin.get('route', 'r'))['definition']).toEqual(route);
@@ -249,8 +251,9 @@ describe("a route's end", () => {
     await admin.create('native-queue', { name: 'y' });
     await publish('amqp-queue', '%2F/x', admin);
 
-    const running = await start([{ ...route, key: 'edited' }]);
+    const running = await start([]);
     admin = new AdminApi(running);
+    await admin.call('PATCH', pathOf('route', 'r'), { key: 'edited' });
     await admin.create('amqp-exchange', { name: 'x', durable: false });
     await publish('amqp-exchange', '%2F/x', admin);
     await poll(() => running.broker.logStats(channelName('y'))?.events).toBe(1);
@@ -269,7 +272,8 @@ describe("a route's start in the future", () => {
   it('leaves out all earlier records, also after a restart and in a later partition', async () => {
     const start = restartable();
     const route = { name: 'r', from: 'kafka.t', to: 'out', start: inAnHour() };
-    const first = await start([route]);
+    const first = await start([]);
+    await new AdminApi(first).create('route', route);
     await new AdminApi(first).create('kafka-topic', { name: 't', partitions: 1 });
     await publish('kafka-topic', 't', new AdminApi(first));
 

@@ -193,13 +193,15 @@ describe('nothing vanishes on a route', () => {
       if (broker !== shared()) await broker.stop();
       folder.remove();
     });
+    await start();
+    await create('sns.old', 'sns.new', 'in', 'sqs.b', 'sqs.c', 'kafka.t', 'first');
+    await broker.stop();
     await start(
       { from: 'mqtt.s/+/t', to: 'wide' },
       { name: 'moved', from: 'sns.old', to: 'both' },
       { from: 'in', to: 'sqs.b' },
       { from: 'kafka.t', to: 'first' },
     );
-    await create('sns.old', 'sns.new', 'in', 'sqs.b', 'kafka.t', 'first');
     await poll(() => broker.broker.registry.count('polymq.route-tap')).toBe(2);
     await publish('in', '');
     await publish('kafka.t', 'delivered');

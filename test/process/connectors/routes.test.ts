@@ -16,7 +16,7 @@ interface Shown {
   readonly routingKey?: string;
 }
 
-const DECLARED = [{ name: 'declared', from: 'sns.declared', to: 'sqs.declared' }];
+const DECLARED = [{ name: 'declared', from: 'declared-in', to: 'declared-out' }];
 const broker = useBroker({ TEST_API_ENABLE: 'true', TRACE_ENABLE: 'true', ROUTES: JSON.stringify(DECLARED) });
 const folder = temporaryFolder();
 afterAll(() => folder.remove());
@@ -371,10 +371,14 @@ describe('a route', () => {
 
   it('is kept by a reset if it is declared, and removed with its internal subscription otherwise', async () => {
     for (const body of ['first', 'second']) {
-      await create(['sns-topic', { name: 'declared' }], ['sqs-queue', { name: 'declared' }]);
+      await create(
+        ['sns-topic', { name: 'declared' }],
+        ['native-queue', { name: 'declared-in' }],
+        ['native-queue', { name: 'declared-out' }],
+      );
       await create(['route', { from: 'sns.declared', to: 'missing' }]);
-      await publish('sns.declared', body);
-      await poll(() => bodies('sqs.declared')).toEqual([body]);
+      await publish('declared-in', body);
+      await poll(() => bodies('declared-out')).toEqual([body]);
       await broker().testApi!.reset({});
       expect(await api().names('kind=route')).toEqual(['declared']);
       expect(internalSubscriptions()).toEqual([]);
@@ -393,7 +397,11 @@ describe('routes', () => {
 `,
     );
     const { config } = await readConfig({ flags: new Map(), environment: {}, files: [file] });
-    const running = await startBroker({ ROUTES: JSON.stringify(config.routes) });
+    const running = await startBroker({
+      ROUTES: JSON.stringify(config.routes),
+      CONNECTORS_KAFKA_TOPICS: 'orders,temperatures',
+      CONNECTORS_AWS_TOPICS: 'orders',
+    });
     expect(await new AdminApi(running).names('kind=route')).toEqual([
       'kafka.orders-to-sns.orders',
       expect.stringMatching(/^mqtt.sensors-temperature-to-kafka.temperatures-\w{6}$/),

@@ -51,10 +51,14 @@ export async function ensureDeliveryQueue(broker: Broker, channel: ChannelName):
   await retryOnConflict(broker, () => broker.change(deliveryQueueCreation(broker, channel)));
 }
 
+/** The message group in which a queue's deliveries to one target wait. */
+export function groupOfTarget(queue: string, arn: string): ChannelName {
+  return `${queue}${SEPARATOR}to${SEPARATOR}${hash('md5', arn, 'hex').slice(0, 12)}` as ChannelName;
+}
+
 export function pendingMessage({ queue, id, payload, once, ...pending }: HandOver): OutgoingMessage {
-  const group = hash('md5', pending.target.Arn, 'hex').slice(0, 12);
   return {
-    channel: `${queue}${SEPARATOR}to${SEPARATOR}${group}` as ChannelName,
+    channel: groupOfTarget(queue, pending.target.Arn),
     id,
     body: Buffer.from(payload),
     dedupId: once,

@@ -3,11 +3,12 @@ import { requireNeeds } from '../../../kit/access/declarations.ts';
 import { collectionKind } from '../../../kit/declared/collection-kinds.ts';
 import type { DeclaredKind, Present } from '../../../kit/declared/declared-kinds.ts';
 import { linkTo, type ConnectorResources, type ResourceLink } from '../../../kit/resources/resources.ts';
-import { busChannel, isDefaultBus, partsOfRuleKey } from '../../event-model/events/names.ts';
+import { busChannel, eventsArn, isDefaultBus, partsOfRuleKey } from '../../event-model/events/names.ts';
 import {
   ARCHIVE_KIND,
   BUS_KIND,
   CONNECTION_KIND,
+  DELIVERY_QUEUE_KIND,
   DESTINATION_KIND,
   RULE_KIND,
   type ArchiveRecord,
@@ -17,6 +18,7 @@ import {
   type RuleRecord,
 } from '../../event-model/events/records.ts';
 import { ruleNeeds } from '../../event-model/events/rule-access.ts';
+import { groupOfTarget } from '../../targets/delivery-queue.ts';
 import type { EventsContext } from '../context.ts';
 import { eventOperations } from './declarations.ts';
 import { archiveState, busState, destinationState, ruleState } from './states.ts';
@@ -51,7 +53,14 @@ export function eventKinds(resources: ConnectorResources, services: EventsContex
     kindOf<DestinationRecord>('eventbridge-destination', DESTINATION_KIND, (key, record) => {
       const connection = broker.registry.get<ConnectionRecord>(CONNECTION_KIND, record.connection)?.value;
       const isOwn = connection?.id === record.connectionId;
-      return { state: destinationState(key, record, isOwn ? connection : undefined) };
+      const arn = eventsArn(config, 'api-destination', key);
+      return {
+        state: destinationState(key, record, isOwn ? connection : undefined),
+        // Its pending deliveries wait in the queues of the buses, and fail without it.
+        queues: broker.registry
+          .list(DELIVERY_QUEUE_KIND)
+          .flatMap(({ key: queue }) => [arn, `${arn}/${record.id}`].map((one) => groupOfTarget(queue, one))),
+      };
     }),
     kindOf<RuleRecord>('eventbridge-rule', RULE_KIND, (key, record, { links }) => {
       const { bus, name } = partsOfRuleKey(key);
