@@ -14,7 +14,7 @@ import { fromShape, query, type Topic } from './schema.ts';
 const RUN_DESCRIPTION = 'While the answer has no `result`, ask again with its `id`.';
 const DECLARATIONS_BODY = fromShape(declarationsBody, {
   files:
-    'Each has the `name` under which its resources are remembered, and `lists`: by the key of each setting that declares resources, such as `connectors.aws.queues`, texts of JSON arrays that together are its list. A `path` tells two files of one name apart.',
+    'Each has the `name` under which its resources are remembered, and `lists`: by the key of each setting that declares resources, such as `connectors.aws.queues`, texts of JSON arrays that together are its list. A `path` tells two files of one name apart. The `gaps` of an imported file name what it only refers to, and say whether something was skipped.',
   prune: 'Also remove and replace what holds messages.',
 });
 

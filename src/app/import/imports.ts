@@ -1,5 +1,5 @@
 import { textOfPath } from '../../input/files/problem.ts';
-import { hasSkipped, missingParametersNote } from '../../connectors/kit/import-notes.ts';
+import { hasSkipped, missingParametersNote, onlyReferredTo } from '../../connectors/kit/import-notes.ts';
 import type { ImportOptions } from '../../connectors/kit/importer.ts';
 import { selectPoints } from '../../core/strict/selection.ts';
 import { ConfigError } from '../../ops/config/load.ts';
@@ -82,9 +82,13 @@ export async function readImports(request: ImportRequest, given: readonly Source
     if (hasSkipped(notes) && selectPoints(false, points)(point))
       throw new ConfigError([...notes, `the import is incomplete (strict point ${point.name})`]);
   };
-  const sources = Array.from(valuesByArgument, ([path, own]) => ({
-    path,
-    source: valuesSource('import', own),
-  }));
+  const sources = Array.from(valuesByArgument, ([path, own]) => {
+    const ownNotes = converted.filter(({ argument }) => argument === path).flatMap((one) => one.notes);
+    return {
+      path,
+      source: valuesSource('import', own),
+      gaps: { needs: onlyReferredTo(ownNotes), isIncomplete: hasSkipped(ownNotes) },
+    };
+  });
   return { values, sources, chartValues: installation?.chartValues, notes, requireComplete };
 }

@@ -1,5 +1,5 @@
 // Turns the sources of a configuration into the files that the reconciler applies, and checks those that arrive from elsewhere.
-import { basename, resolve } from 'node:path';
+import { resolve, sep } from 'node:path';
 import type { Log } from '../../base/log.ts';
 import { Slice } from '../../base/slices.ts';
 import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
@@ -40,8 +40,9 @@ export async function readDeclarationFiles(
   for (const { declared } of connectors) given.push(...((await declared.readFiles?.(config, log)) ?? []));
   const named = connectors.flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
   const files: Omit<VersionedFile, 'digest'>[] = [];
+  const nameOf = namerOf(given.flatMap(({ path }) => path ?? []));
   for (const [name, parts] of Map.groupBy(given, ({ path }) =>
-    path === undefined ? ENVIRONMENT : basename(resolve(path)),
+    path === undefined ? ENVIRONMENT : nameOf(path),
   )) {
     let lists: DeclaredLists = {};
     for (const [key, entries = []] of parts.flatMap((part) => Object.entries(part.lists)))
@@ -53,22 +54,34 @@ export async function readDeclarationFiles(
     const hasContents = Object.keys(own).some((key) => own[key] !== lists[key]);
     const times = await Promise.all([...paths, ...(hasContents ? named : [])].map(lastWriteOf));
     const writtenAt = path === undefined ? undefined : Math.max(...times);
-    files.push({ name, path, lists, writtenAt });
+    files.push({ name, path, lists, writtenAt, gaps: parts.find(({ gaps }) => gaps !== undefined)?.gaps });
   }
   return files;
+}
+
+/** A file is known by its name. Several of one name get as many of their folders as tell them apart. */
+function namerOf(paths: readonly string[]): (path: string) => string {
+  const all = [...new Set(paths.map((path) => resolve(path)))];
+  const endOf = (path: string, parts: number): string => path.split(sep).slice(-parts).join('/');
+  return (given) => {
+    const path = resolve(given);
+    let parts = 1;
+    while (all.some((other) => other !== path && endOf(other, parts) === endOf(path, parts))) parts++;
+    return endOf(path, parts);
+  };
 }
 
 function listsBySource({
   config,
   sources,
   connectors,
-}: Reading): { readonly path: string | undefined; readonly lists: DeclaredLists }[] {
+}: Reading): Pick<VersionedFile, 'path' | 'lists' | 'gaps'>[] {
   const settings = SETTINGS.filter(({ key }) => declaringKeys(connectors).includes(key));
   const whole = new Map(settings.map(({ key, path }) => [key, valueAt(config, path) as readonly unknown[]]));
   // An import's fields are merged with those that other sources give the same resource, so each source declares the merged entry.
   const merges = sources?.some(({ kind }) => kind === 'import') === true && sources.length > 1;
   return (sources ?? [{ kind: 'environment', declarations: whole }]).map((source) => ({
-    path: source.kind === 'environment' ? undefined : source.path,
+    ...(source.kind !== 'environment' && { path: source.path, gaps: source.gaps }),
     lists: Object.fromEntries(
       settings.flatMap((setting) => {
         const entries = source.declarations.get(setting.key) ?? [];

@@ -2,6 +2,7 @@
 import { readEntries } from '../../ops/config/read-value.ts';
 import { isList, type Setting } from '../../ops/config/setting.ts';
 import type { Source } from '../../ops/config/source.ts';
+import type { ImportGaps } from '../../ops/declarations/types.ts';
 import { SETTINGS } from '../settings.ts';
 
 /**
@@ -15,7 +16,7 @@ export type Declarations = ReadonlyMap<string, readonly unknown[]>;
  * an import's fields are merged with those of the other sources. `path` is as the user wrote it.
  */
 export type DeclarationSource = { readonly declarations: Declarations } & (
-  | { readonly kind: 'file' | 'import'; readonly path: string }
+  | { readonly kind: 'file' | 'import'; readonly path: string; readonly gaps?: ImportGaps | undefined }
   /** The variables and the flags together. */
   | { readonly kind: 'environment' }
 );
@@ -23,6 +24,7 @@ export type DeclarationSource = { readonly declarations: Declarations } & (
 export interface PlacedSource {
   readonly path: string;
   readonly source: Source;
+  readonly gaps?: ImportGaps;
 }
 
 interface Sources {
@@ -40,9 +42,10 @@ export function declarationSources({ files, imports, winnerOf }: Sources): reado
       path,
       declarations: declarationsOf((setting) => (winnerOf(setting)?.name === 'file' ? source : undefined)),
     })),
-    ...imports.map(({ path, source }) => ({
+    ...imports.map(({ path, source, gaps }) => ({
       kind: 'import' as const,
       path,
+      gaps,
       declarations: declarationsOf(() => source),
     })),
     {

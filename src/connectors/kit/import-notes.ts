@@ -34,3 +34,14 @@ export function missingParametersNote(
 export function hasSkipped(notes: readonly string[]): boolean {
   return notes.some((note) => note.includes(': skipped: '));
 }
+
+const UNDEFINED =
+  /: (?:the (\w+) )?'([^']+)' is not defined (?:in this file|here), so it (?:becomes a (\w+))?/;
+
+/** The resources that a file only refers to, each as `queue orders`. Every importer writes `PLACE: the TYPE 'NAME' is not defined here, so it …`. */
+export function onlyReferredTo(notes: readonly string[]): readonly string[] {
+  return notes.flatMap((note) => {
+    const [, type, name, chosenType] = UNDEFINED.exec(note) ?? [];
+    return name === undefined ? [] : `${type ?? chosenType ?? ''} ${name}`;
+  });
+}

@@ -24,7 +24,7 @@ export async function findDifferences(
   const mayAdminister = isAdministrator(client);
   const found: Difference[] = (mayAdminister ? leader.unapplied : []).map((reason) => ({
     code: 'declarations-not-applied',
-    message: `A node's configuration is not the one that runs, because ${reason}.`,
+    message: `A node's configuration is not the one that runs, because ${reason.replace(/\.$/, '')}.`,
   }));
   const groups = new Set<string>();
   await inSlices(allMarks(live.broker.registry), ({ group }) => groups.add(group));

@@ -1,5 +1,4 @@
 // Makes a broker's resources what files declare. A start, a reload, `plan`, `apply` and `config` all come here (ADR-0102).
-import { basename, dirname } from 'node:path';
 import type { Clock } from '../../base/clock.ts';
 import { inSlices } from '../../base/slices.ts';
 import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
@@ -206,13 +205,12 @@ async function copyTransients({ items, leaving, kinds: liveKinds }: Survey, kind
 /** Two teams may have given their files one name. Then the second would remove most of what the first has declared. */
 function findMixUp({ broker }: Target, { name, path }: DeclarationFile, found: Survey): readonly Refusal[] {
   const earlier = broker.registry.get<FileRecord>(FILE_KIND, name)?.value.path;
-  const folderOf = (one: string): string => basename(dirname(one.replaceAll('\\', '/')));
-  if (path === undefined || earlier === undefined || folderOf(earlier) === folderOf(path)) return [];
+  if (path === undefined || earlier === undefined || earlier === path) return [];
   const had = found.markCounts.get(name) ?? 0;
   const lacks = found.leaving.filter(({ files }) => files.includes(name)).length;
   if (2 * lacks <= had) return [];
   const reason =
-    `a file of this name in a folder '${folderOf(earlier)}' has declared ${had} resources, and this one lacks ${lacks} of them. ` +
+    `a file of this name in another folder has declared ${had} resources, and this one lacks ${lacks} of them. ` +
     `If it is that file, add --name ${name}. If not, rename it, or give it another name with --name`;
   return [{ file: name, place: '', kind: 'precondition', reason, isUnchanged: false }];
 }

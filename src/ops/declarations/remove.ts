@@ -16,6 +16,7 @@ interface Undeclared {
   readonly file: string;
   readonly present: Present;
   readonly dependents: readonly Dependent[];
+  readonly mayBeSkipped: boolean;
   messages: number | undefined;
 }
 
@@ -79,7 +80,7 @@ export class Remover {
     }
   }
 
-  async #examine({ mark: surveyed, files }: Leaving): Promise<void> {
+  async #examine({ mark: surveyed, files, mayBeSkipped }: Leaving): Promise<void> {
     const run = this.#run;
     const { marks, kinds, prunes } = run.parts;
     const key = keyOf(surveyed);
@@ -98,11 +99,18 @@ export class Remover {
       return;
     }
     const dependents = await run.dependentsOf(mark);
-    const one = { mark, file: files[0] ?? '', present, dependents, messages: await run.countMessages(mark) };
+    const one = {
+      mark,
+      file: files[0] ?? '',
+      present,
+      dependents,
+      mayBeSkipped,
+      messages: await run.countMessages(mark),
+    };
     this.#going.set(key, one);
     if (prunes) return;
-    if (!present.isStore) await this.#awaitConsumers(one);
-    if (present.isStore || (one.messages ?? 0) > 0) this.#keep(one, undefined);
+    if (!present.isStore && !mayBeSkipped) await this.#awaitConsumers(one);
+    if (present.isStore || mayBeSkipped || (one.messages ?? 0) > 0) this.#keep(one, undefined);
   }
 
   /** A subscription under traffic is empty now and then. */
@@ -142,7 +150,8 @@ export class Remover {
     const { mark, file, present } = one;
     const isForeign = (dependent: Dependent): boolean => !run.isLeaving(dependent);
     const blocking = dependents ?? one.dependents.filter(isForeign);
-    const holds = present.isStore ? 'senders may still use it' : 'it holds messages';
+    const inUse = present.isStore ? 'senders may still use it' : 'it holds messages';
+    const holds = one.mayBeSkipped ? 'it may be what the import has skipped' : inUse;
     const reason =
       blocking.length > 0
         ? `${run.nameDependents(blocking)} still ${blocking.length === 1 ? 'refers' : 'refer'} to it`

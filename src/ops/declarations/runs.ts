@@ -93,9 +93,9 @@ export class Runs {
     if (new Set(request.files.map(({ name }) => name)).size < request.files.length)
       throw new BrokerError('invalid-argument', 'The files must have different names.');
     const files: VersionedFile[] = [];
-    for (const { name, path, lists: given } of request.files) {
+    for (const { lists: given, ...file } of request.files) {
       const lists = await checkLists(given);
-      files.push({ name, path, lists, digest: await digestOfLists(lists), writtenAt: clock.now() });
+      files.push({ ...file, lists, digest: await digestOfLists(lists), writtenAt: clock.now() });
     }
     const edit = { files, caller, prunes: request.prune, onProgress };
     const { unrecorded, steps, waiting, refusals, adopted, isApplied } =

@@ -25,6 +25,8 @@ export interface Item extends Declaration {
 export interface Leaving {
   readonly mark: Mark;
   readonly files: readonly string[];
+  /** The import of one of these files has skipped something, which may be this resource. */
+  readonly mayBeSkipped: boolean;
 }
 
 export interface Survey {
@@ -65,9 +67,17 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
         const reason = describeError(error.errorCode === 'unexpected' ? caught : error);
         refusals.push({ file: file.name, place, kind: error.kind, reason, isUnchanged: false });
       };
+      const needs = new Set(file.gaps?.needs);
+      const isOnlyNeeded = ({ kind, definition }: Declaration): boolean =>
+        needs.size > 0 && needs.has(`${kind.split('-').at(-1) ?? ''} ${String(definition['name'])}`);
       const add = (declaration: Declaration): void => {
         try {
-          const item = itemOf(live, kinds, file.name, declaration);
+          const item = itemOf(
+            live,
+            kinds,
+            file.name,
+            isOnlyNeeded(declaration) ? { ...declaration, isImplied: true } : declaration,
+          );
           (byRank[kinds.get(item.kind).rank] ??= []).push(item);
           if (item.id !== undefined)
             wanted.getOrInsert(keyOf({ kind: item.kind, id: item.id }), []).push(file.name);
@@ -82,6 +92,7 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
       }
     }
 
+  const incomplete = new Set(files.filter(({ gaps }) => gaps?.isIncomplete).map(({ name }) => name));
   const leavingByRank: Leaving[][] = [];
   await inSlices(marks, (mark) => {
     const rank = kinds.find(mark.kind)?.rank;
@@ -90,7 +101,12 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
       .map(([file]) => file)
       .filter((file) => names.has(file) && !staying.includes(file));
     // The resources of a connector that is switched off stay as they are.
-    if (rank !== undefined && gone.length > 0) (leavingByRank[rank] ??= []).push({ mark, files: gone });
+    if (rank !== undefined && gone.length > 0)
+      (leavingByRank[rank] ??= []).push({
+        mark,
+        files: gone,
+        mayBeSkipped: gone.some((file) => incomplete.has(file)),
+      });
   });
   return {
     kinds,

@@ -11,12 +11,21 @@ import type { NodeVersions, VersionedFile } from './versions.ts';
 /** The name of the source that the variables, the flags and a program's options make up. No file has it. */
 export const ENVIRONMENT = '(environment)';
 
+/** What the lists of an imported file do not tell. */
+export interface ImportGaps {
+  /** The resources that the file only refers to, each as the last word of its kind and its name: `queue orders`. They are implied. */
+  readonly needs: readonly string[];
+  /** The import has skipped something, so a resource that is not in the lists may still be in the file. */
+  readonly isIncomplete: boolean;
+}
+
 /** What one file declares. The broker remembers its resources under its name. */
 export interface DeclarationFile {
   readonly name: string;
   /** Its absolute path where it was read. It tells two files of one name apart. Absent if the user has chosen the name. */
   readonly path?: string | undefined;
   readonly lists: DeclaredLists;
+  readonly gaps?: ImportGaps | undefined;
 }
 
 /** The kinds of one connector, the aliases or the routes. */

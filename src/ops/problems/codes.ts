@@ -284,7 +284,7 @@ export const STANDING = {
   },
   'no-longer-declared': {
     advice:
-      'Declare it again, or remove it with `polymq apply --prune`. That deletes its messages, which `polymq plan --prune` counts.',
+      'Declare it again, or remove it. `polymq plan` says why it was kept, and what `polymq apply --prune` would delete.',
   },
   'declarations-not-applied': {
     advice:

@@ -106,8 +106,12 @@ function presentOf(parts: RouteParts, record: RouteRecord): Present {
       // The next run then makes its caller the owner.
       owner: isFormerUser(clientOf(parts, record).principal) ? 'a user who was removed' : undefined,
     },
-    // A native channel is created by its first use.
-    links: links.filter(({ kind, missingName }) => missingName === undefined || !isNativeKind(kind)),
+    // A native channel is created by its first use, and a built-in resource is stored then.
+    links: links.filter(
+      ({ kind, missingName }, i) =>
+        missingName === undefined ||
+        !(isNativeKind(kind) || parts.manager.readAddress(ends[i]?.channel ?? '')?.isBuiltIn === true),
+    ),
     isStore: false,
     queues: internalSubscriptionsOfRoute(parts.broker, record.id).flatMap(({ queue }) => queue ?? []),
     logs: [],
@@ -118,7 +122,7 @@ function presentOf(parts: RouteParts, record: RouteRecord): Present {
 }
 
 /**
- * A route without a `name` is named after its ends, so editing one of those renames it. This finds the route that is `gone` from the
+ * A route is renamed by a new `name` or, if it has none, by an edit of one of its ends. This finds the route that is `gone` from the
  * file, and of which a new `definition` is an edit. It keeps its backlog and its position. `all` are the routes that are declared.
  */
 function findPredecessor(
@@ -134,6 +138,8 @@ function findPredecessor(
   // A queue has only one route, whatever its name.
   const [first] = sameSource;
   if (first !== undefined && findEndpoint(parts, sourceName(parts, first))?.role === 'queue') return first;
+  const [renamed, second] = sameSource.filter(({ definition: old }) => old.to === definition.to);
+  if (renamed !== undefined && second === undefined) return renamed;
   const sameTarget = gone.filter(
     ({ definition: old }) =>
       old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),

@@ -162,6 +162,16 @@ describe('plan and apply', () => {
     expect(await site.ids('alias')).toEqual([]);
   });
 
+  it.each(['eventbridge.default', 'amqp.default.amq.topic', 'mqtt.sensors/+', 'not-yet-used'])(
+    'takes %s as the source of a route',
+    async (from) => {
+      const site = await started();
+      const file = { ...aws({ queues: ['out'] }), routes: [{ from, to: 'sqs.out' }] };
+      expect(await site.apply('shop.yaml', file)).toMatchObject({ code: 0, error: '' });
+      expect((await site.plan('shop.yaml', file)).out).toBe('Plan: no changes.\n');
+    },
+  );
+
   it('refuses two different declarations of one resource', async () => {
     const site = await started();
     const file = aws({ queues: ['jobs', { name: 'jobs', attributes: { DelaySeconds: 5 } }] });
@@ -249,6 +259,39 @@ describe('plan and apply', () => {
     });
   });
 
+  it('leaves alone what an imported file only refers to, and what its import may have skipped', async () => {
+    const site = await started();
+    await site.cli('resources', 'create', 'sqs-queue', 'client', '--set', 'attributes.VisibilityTimeout=120');
+    const terraform = (filter: string) =>
+      `resource "aws_sns_topic" "t" {\n name = "news"\n}\nresource "aws_sns_topic_subscription" "s" {\n topic_arn = aws_sns_topic.t.arn\n protocol = "sqs"\n` +
+      ` endpoint = "arn:aws:sqs:kubemq:000000000000:client"\n filter_policy = ${filter}\n}\n`;
+    expect((await site.apply('main.tf', terraform('jsonencode({ a = ["b"] })'))).out).toContain(
+      'Applied: 2 created.',
+    );
+    const unknown = terraform('data.external.x.result.policy');
+    expect((await site.apply('main.tf', unknown)).out).toMatch(
+      /what the import has skipped.*Applied: no changes/s,
+    );
+    expect((await site.apply('main.tf', unknown, '--strict-points', 'import-skipped')).code).toBe(2);
+    await site.apply('main.tf', unknown, '--prune');
+    expect(await site.ids('sns-subscription')).toEqual([]);
+    expect(await site.get('resources/sqs-queue/client')).toMatchObject({
+      definition: { attributes: { VisibilityTimeout: '120' } },
+    });
+  });
+
+  it('lets a renamed route keep its place in its log', async () => {
+    const site = await started();
+    const file = (name: string, paused: boolean) => ({
+      connectors: { kafka: { topics: ['orders'] }, aws: { queues: ['out'] } },
+      routes: [{ name, from: 'kafka.orders', to: 'sqs.out', paused }],
+    });
+    await site.apply('shop.yaml', file('first', true));
+    await site.cli('send', 'kafka.orders', 'unread');
+    expect((await site.apply('shop.yaml', file('second', false))).out).toContain('Applied: 1 changed.');
+    await expect.poll(() => site.get('queues/sqs.out')).toMatchObject({ ready: 1 });
+  });
+
   it('refuses the resources of a protocol that is off', async () => {
     const site = useSite();
     await site.start([], { CONNECTORS_AWS_ENABLE: 'false' });
@@ -280,12 +323,12 @@ describe('several files', () => {
 
   it('of one name are not taken for each other', async () => {
     const site = await started();
-    await site.apply('team-a/polymq.yaml', topics('a'));
-    expect(await site.apply('team-b/polymq.yaml', topics('b'))).toMatchObject({
+    await site.apply('team-a/deploy/polymq.yaml', topics('a'));
+    expect(await site.apply('team-b/deploy/polymq.yaml', topics('b'))).toMatchObject({
       code: 1,
       error: expect.stringContaining('--name'),
     });
-    await site.apply('team-b/polymq.yaml', topics('b'), '--name', 'team-b');
+    await site.apply('team-b/deploy/polymq.yaml', topics('b'), '--name', 'team-b');
     expect((await site.apply('checkout/polymq.yaml', topics('a', 'c'))).code).toBe(0);
     expect(await site.ids('sns-topic')).toEqual(['a', 'b', 'c']);
   });

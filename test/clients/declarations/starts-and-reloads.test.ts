@@ -113,6 +113,14 @@ describe("a broker's own files", () => {
     }
   });
 
+  it('are told apart by their folders if they have one name', async () => {
+    const site = useSite();
+    await site.start([site.write('a/mq.yaml', topics('a')), site.write('b/mq.yaml', topics('b'))]);
+    expect((await site.plan('a/mq.yaml', {}, '--name', 'a/mq.yaml')).out).toBe(
+      "- remove SNS topic 'a'\nPlan: 1 to remove.\n",
+    );
+  });
+
   it('adopt the resources that they name, and leave the others', async () => {
     const site = useSite();
     await site.start();

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
-import { findProblems } from '../../../src/app/serving/rehearsal.ts';
+import { rehearseStart } from '../../../src/app/serving/rehearsal.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { NO_DEFINITIONS } from '../../../src/core/recovery/definitions.ts';
 import { GOOD, useSurroundings } from '../../support/broker/bad-configurations.ts';
@@ -16,7 +16,7 @@ it('a rehearsal leaves nothing of its scratch broker in memory', { timeout: 120_
     const entry = { kind: 'test.marker', key: 'one', version: 1, value: {} };
     const definitions = { ...NO_DEFINITIONS, records: [entry] };
     const parts = { config: around.configOf(GOOD), clock: new SystemClock(), hasSurvivors: false };
-    expect((await findProblems({ ...parts, definitions })).problems).toEqual([]);
+    expect((await rehearseStart({ ...parts, definitions })).refusals).toEqual([]);
     return new WeakRef(entry);
   };
   const entry = await rehearse();

@@ -8,6 +8,7 @@ import { readForeignFile } from '../../../connectors/kit/foreign-file.ts';
 import { describeError } from '../../../core/errors.ts';
 import { readTextFile } from '../../../input/files/read-file.ts';
 import { ConfigError } from '../../../ops/config/load.ts';
+import { isList } from '../../../ops/config/setting.ts';
 import type { DeclarationFile } from '../../../ops/declarations/types.ts';
 import { readConfig, type LoadedConfig } from '../../read-config.ts';
 import { DESCRIPTORS } from '../../serving/connectors.ts';
@@ -23,17 +24,24 @@ export async function readGivenFiles(
   terminal: Terminal,
 ): Promise<readonly DeclarationFile[]> {
   const { environment } = terminal;
+  const { name, strictPoints = environment['STRICT_POINTS'] } = command.opts<{
+    name?: string;
+    strictPoints?: string;
+  }>();
   const warn = (message: string): void => terminal.error(`polymq: warning: ${message}\n`);
   try {
     const { own = [], foreign = [] } = Object.groupBy(paths, (path) =>
       isConfiguration(path) ? 'own' : 'foreign',
     );
     const imports = { ...importRequestOf(command, environment), files: foreign };
+    // The broker decides which protocols are on.
+    const flags = new Map<string, unknown>(CONNECTOR_SWITCHES.map((key) => [key, true]));
+    if (strictPoints !== undefined) flags.set('strict.points', strictPoints);
     const loaded = await readConfig({
-      flags: new Map(),
+      flags,
       files: own,
       environment,
-      all: true,
+      all: false,
       imports,
       isFilesOnly: true,
       isOffline: true,
@@ -46,16 +54,20 @@ export async function readGivenFiles(
       connectors: DESCRIPTORS,
       log: { ...silentLog, warn },
     });
-    const { name } = command.opts<{ readonly name?: string }>();
     if (name === undefined)
-      return files.map((file) => ({ name: file.name, path: file.path, lists: file.lists }));
+      return files.map((file) => ({ name: file.name, path: file.path, lists: file.lists, gaps: file.gaps }));
     const entries = Map.groupBy(
       files.flatMap(({ lists }) => Object.entries(lists)),
       ([key]) => key,
     );
+    const gaps = {
+      needs: files.flatMap((file) => file.gaps?.needs ?? []),
+      isIncomplete: files.some((file) => file.gaps?.isIncomplete),
+    };
     return [
       {
         name,
+        gaps,
         lists: Object.fromEntries(
           entries.entries().map(([key, all]) => [key, all.flatMap(([, list]) => list ?? [])]),
         ),
@@ -89,8 +101,12 @@ function unappliedSettings({ origins }: LoadedConfig): readonly string[] {
     ...DESCRIPTORS.flatMap(({ declared }) => declared.fileKeys ?? []),
     ...CONNECTOR_SWITCHES,
   ];
+  const lists = SETTINGS.filter(isList).map(({ key }) => key);
   const keys = [...origins]
-    .filter(([key, origin]) => ['file', 'import'].includes(origin) && !applied.includes(key))
+    .filter(
+      ([key, origin]) =>
+        (origin === 'file' || (origin === 'import' && lists.includes(key))) && !applied.includes(key),
+    )
     .map(([key]) => key);
   return keys.length === 0
     ? []

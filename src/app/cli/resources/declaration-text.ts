@@ -22,7 +22,11 @@ export function formatOutcome(
     return count === 0 ? [] : isDone ? `${count} ${done}` : `${count} to ${action}`;
   });
   const adoption = isDone ? `${adopted} adopted` : `${adopted} to adopt as they are`;
-  const summary = [...(counts.length > 0 ? counts : ['no changes']), ...(adopted > 0 ? [adoption] : [])];
+  const summary = [
+    ...(counts.length > 0 ? counts : ['no changes']),
+    ...(adopted > 0 ? [adoption] : []),
+    ...(waiting.length > 0 ? [`${waiting.length} waiting`] : []),
+  ];
   const lines = [
     ...steps.flatMap((step) => stepLines(step, isDone)),
     ...waiting.map(waitingLine),

@@ -28,6 +28,10 @@ export function declarationCommands(program: Command, terminal: Terminal): void 
         '--name <name>',
         "the name under which the broker remembers the files' resources (default: each file's own name)",
       )
+      .option(
+        '--strict-points <points>',
+        'with import-skipped, refuse a file of which the import skips something (environment: STRICT_POINTS)',
+      )
       .option('--json', 'print the result as one JSON object');
   const plan = define(
     'plan',

@@ -15,6 +15,7 @@ const file = structure({
   name: textLike(/^[^(].{0,254}$/, 'up to 255 characters, of which the first is no parenthesis'),
   path: v.optional(v.pipe(filledText, v.maxLength(PATH_CHARS_MAX))),
   lists: tableOf(v.array(v.string())),
+  gaps: v.optional(structure({ needs: v.array(v.string()), isIncomplete: v.boolean() })),
 });
 
 export const declarationsBody = structure({
