@@ -1,6 +1,5 @@
 // Turns the sources of a configuration into the files that the reconciler applies, and checks those that arrive from elsewhere.
-import { readdir, stat } from 'node:fs/promises';
-import { basename, join, resolve } from 'node:path';
+import { resolve, sep } from 'node:path';
 import type { Log } from '../../base/log.ts';
 import { Slice } from '../../base/slices.ts';
 import type { DeclaredLists } from '../../connectors/kit/declared/declared-kinds.ts';
@@ -10,6 +9,7 @@ import { readEntries, readValue } from '../../ops/config/read-value.ts';
 import { decodeEntries, type EncodedLists } from '../../ops/declarations/encoded-lists.ts';
 import { ENVIRONMENT } from '../../ops/declarations/types.ts';
 import type { VersionedFile } from '../../ops/declarations/versions.ts';
+import { lastWriteOf } from '../reload/file-digest.ts';
 import { DESCRIPTORS, valueAt, type Descriptor } from '../serving/connectors.ts';
 import { SETTINGS, type Config } from '../settings.ts';
 import type { DeclarationSource } from './declaration-sources.ts';
@@ -40,8 +40,9 @@ export async function readDeclarationFiles(
   for (const { declared } of connectors) given.push(...((await declared.readFiles?.(config, log)) ?? []));
   const named = connectors.flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
   const files: Omit<VersionedFile, 'digest'>[] = [];
+  const nameOf = namerOf(given.flatMap(({ path }) => path ?? []));
   for (const [name, parts] of Map.groupBy(given, ({ path }) =>
-    path === undefined ? ENVIRONMENT : basename(resolve(path)),
+    path === undefined ? ENVIRONMENT : nameOf(path),
   )) {
     let lists: DeclaredLists = {};
     for (const [key, entries = []] of parts.flatMap((part) => Object.entries(part.lists)))
@@ -53,22 +54,34 @@ export async function readDeclarationFiles(
     const hasContents = Object.keys(own).some((key) => own[key] !== lists[key]);
     const times = await Promise.all([...paths, ...(hasContents ? named : [])].map(lastWriteOf));
     const writtenAt = path === undefined ? undefined : Math.max(...times);
-    files.push({ name, path, lists, writtenAt });
+    files.push({ name, path, lists, writtenAt, gaps: parts.find(({ gaps }) => gaps !== undefined)?.gaps });
   }
   return files;
+}
+
+/** A file is known by its name. Several of one name get as many of their folders as tell them apart. */
+function namerOf(paths: readonly string[]): (path: string) => string {
+  const all = [...new Set(paths.map((path) => resolve(path)))];
+  const endOf = (path: string, parts: number): string => path.split(sep).slice(-parts).join('/');
+  return (given) => {
+    const path = resolve(given);
+    let parts = 1;
+    while (all.some((other) => other !== path && endOf(other, parts) === endOf(path, parts))) parts++;
+    return endOf(path, parts);
+  };
 }
 
 function listsBySource({
   config,
   sources,
   connectors,
-}: Reading): { readonly path: string | undefined; readonly lists: DeclaredLists }[] {
+}: Reading): Pick<VersionedFile, 'path' | 'lists' | 'gaps'>[] {
   const settings = SETTINGS.filter(({ key }) => declaringKeys(connectors).includes(key));
   const whole = new Map(settings.map(({ key, path }) => [key, valueAt(config, path) as readonly unknown[]]));
   // An import's fields are merged with those that other sources give the same resource, so each source declares the merged entry.
   const merges = sources?.some(({ kind }) => kind === 'import') === true && sources.length > 1;
   return (sources ?? [{ kind: 'environment', declarations: whole }]).map((source) => ({
-    path: source.kind === 'environment' ? undefined : source.path,
+    ...(source.kind !== 'environment' && { path: source.path, gaps: source.gaps }),
     lists: Object.fromEntries(
       settings.flatMap((setting) => {
         const entries = source.declarations.get(setting.key) ?? [];
@@ -84,15 +97,6 @@ function listsBySource({
       }),
     ),
   }));
-}
-
-/** When a file, or any file in a folder, got its present content on this host. A copy may have kept an older modification time. */
-async function lastWriteOf(path: string): Promise<number> {
-  const names = await readdir(path).catch(() => []);
-  const all = await Promise.all(
-    [path, ...names.map((name) => join(path, name))].map((one) => stat(one).catch(() => undefined)),
-  );
-  return all.reduce((latest, one) => Math.max(latest, one?.ctimeMs ?? 0), 0);
 }
 
 /** Checks the lists that a client or another node has sent, as a file's are checked. Rejects with `invalid-argument`. */

@@ -8,13 +8,22 @@ import { declarationsIn } from '../../connectors/kit/declared/declared-kinds.ts'
 import { isNativeKind, NATIVE_KINDS } from '../../connectors/kit/resources/resource-kinds.ts';
 import type { Actor } from '../../connectors/kit/resources/resources.ts';
 import { internalSubscriptionsOfRoute } from '../../connectors/kit/resources/route-records.ts';
+import { isFormerUser } from '../../core/access/owner.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { isEmpty } from '../../core/queue-state.ts';
 import { retryOnConflict } from '../../core/registry/conflicts.ts';
 import { keyOf, markOf } from '../declarations/marks.ts';
 import { deleteRoute, putRoute, requireControl } from './changes.ts';
 import type { RouteDefinition } from './definition.ts';
-import { findEndpoint, linkToEnd, nameOf, sourceName, targetName, type EndpointName } from './names.ts';
+import {
+  clientOf,
+  findEndpoint,
+  linkToEnd,
+  nameOf,
+  sourceName,
+  targetName,
+  type EndpointName,
+} from './names.ts';
 import type { RouteParts } from './parts.ts';
 import { deadLetterQueueOf, ROUTE, ROUTE_KIND, type RouteRecord } from './records.ts';
 import type { RunningRoutes } from './running-routes.ts';
@@ -91,9 +100,18 @@ function presentOf(parts: RouteParts, record: RouteRecord): Present {
   return {
     name: definition.name,
     // An operator may pause a declared route, and only the operator resumes it.
-    state: { ...definition, paused: (isPausedByClient !== true && definition.paused) || undefined },
-    // A native channel is created by its first use.
-    links: links.filter(({ kind, missingName }) => missingName === undefined || !isNativeKind(kind)),
+    state: {
+      ...definition,
+      paused: (isPausedByClient !== true && definition.paused) || undefined,
+      // The next run then makes its caller the owner.
+      owner: isFormerUser(clientOf(parts, record).principal) ? 'a user who was removed' : undefined,
+    },
+    // A native channel is created by its first use, and a built-in resource is stored then.
+    links: links.filter(
+      ({ kind, missingName }, i) =>
+        missingName === undefined ||
+        !(isNativeKind(kind) || parts.manager.readAddress(ends[i]?.channel ?? '')?.isBuiltIn === true),
+    ),
     isStore: false,
     queues: internalSubscriptionsOfRoute(parts.broker, record.id).flatMap(({ queue }) => queue ?? []),
     logs: [],
@@ -104,7 +122,7 @@ function presentOf(parts: RouteParts, record: RouteRecord): Present {
 }
 
 /**
- * A route without a `name` is named after its ends, so editing one of those renames it. This finds the route that is `gone` from the
+ * A route is renamed by a new `name` or, if it has none, by an edit of one of its ends. This finds the route that is `gone` from the
  * file, and of which a new `definition` is an edit. It keeps its backlog and its position. `all` are the routes that are declared.
  */
 function findPredecessor(
@@ -120,6 +138,8 @@ function findPredecessor(
   // A queue has only one route, whatever its name.
   const [first] = sameSource;
   if (first !== undefined && findEndpoint(parts, sourceName(parts, first))?.role === 'queue') return first;
+  const [renamed, second] = sameSource.filter(({ definition: old }) => old.to === definition.to);
+  if (renamed !== undefined && second === undefined) return renamed;
   const sameTarget = gone.filter(
     ({ definition: old }) =>
       old.to === definition.to && !all.some((one) => hasSameSource(one, old) && isNew(one)),

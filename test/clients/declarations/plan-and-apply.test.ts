@@ -1,4 +1,8 @@
-import { describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { urlOf } from '../../support/broker/server.ts';
 import { amqp, aws, useSite } from './rig.ts';
 
 const shop = (routingKey: string, more: object = {}) =>
@@ -158,6 +162,16 @@ describe('plan and apply', () => {
     expect(await site.ids('alias')).toEqual([]);
   });
 
+  it.each(['eventbridge.default', 'amqp.default.amq.topic', 'mqtt.sensors/+', 'not-yet-used'])(
+    'takes %s as the source of a route',
+    async (from) => {
+      const site = await started();
+      const file = { ...aws({ queues: ['out'] }), routes: [{ from, to: 'sqs.out' }] };
+      expect(await site.apply('shop.yaml', file)).toMatchObject({ code: 0, error: '' });
+      expect((await site.plan('shop.yaml', file)).out).toBe('Plan: no changes.\n');
+    },
+  );
+
   it('refuses two different declarations of one resource', async () => {
     const site = await started();
     const file = aws({ queues: ['jobs', { name: 'jobs', attributes: { DelaySeconds: 5 } }] });
@@ -184,6 +198,41 @@ describe('plan and apply', () => {
     expect(await site.get('queues/sqs.old')).toMatchObject({ ready: 1 });
   });
 
+  it('keeps an API destination to which an event is still to be delivered', async () => {
+    const site = useSite();
+    await site.start([], { CONNECTORS_AWS_WEBHOOK_ALLOW: 'loopback' });
+    const server = createServer((_request, response) => response.writeHead(503).end()).listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    onTestFinished(() => void server.close().closeAllConnections());
+    const file = (name: string) =>
+      aws({
+        buses: [
+          {
+            name: 'b',
+            rules: [{ name: 'r', pattern: { source: ['shop'] }, targets: [{ apiDestination: name }] }],
+          },
+        ],
+        apiDestinations: [name, 'unused'].slice(0, name === 'crm' ? 2 : 1).map((one) => ({
+          name: one,
+          url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+          auth: { apiKey: { name: 'x-key', value: 'key' } },
+        })),
+      });
+    await site.apply('shop.yaml', file('crm'));
+    const requested = once(server, 'request');
+    await fetch(urlOf(site.running(), 'aws'), {
+      method: 'POST',
+      headers: { 'x-amz-target': 'AWSEvents.PutEvents', 'content-type': 'application/x-amz-json-1.1' },
+      body: JSON.stringify({
+        Entries: [{ EventBusName: 'b', Source: 'shop', DetailType: 't', Detail: '{}' }],
+      }),
+    });
+    await requested;
+    const { out } = await site.plan('shop.yaml', file('crm2'));
+    expect(out).toMatch(/API destination 'crm' is no longer declared.*with 1 message/);
+    expect(out).toContain("- remove API destination 'unused'");
+  });
+
   it('binds to a declared queue that is kept only in memory', async () => {
     const site = await started();
     const transient = { queues: [{ name: 'outside', durable: false }] };
@@ -208,6 +257,39 @@ describe('plan and apply', () => {
       code: 2,
       error: expect.stringContaining('empty'),
     });
+  });
+
+  it('leaves alone what an imported file only refers to, and what its import may have skipped', async () => {
+    const site = await started();
+    await site.cli('resources', 'create', 'sqs-queue', 'client', '--set', 'attributes.VisibilityTimeout=120');
+    const terraform = (filter: string) =>
+      `resource "aws_sns_topic" "t" {\n name = "news"\n}\nresource "aws_sns_topic_subscription" "s" {\n topic_arn = aws_sns_topic.t.arn\n protocol = "sqs"\n` +
+      ` endpoint = "arn:aws:sqs:kubemq:000000000000:client"\n filter_policy = ${filter}\n}\n`;
+    expect((await site.apply('main.tf', terraform('jsonencode({ a = ["b"] })'))).out).toContain(
+      'Applied: 2 created.',
+    );
+    const unknown = terraform('data.external.x.result.policy');
+    expect((await site.apply('main.tf', unknown)).out).toMatch(
+      /what the import has skipped.*Applied: no changes/s,
+    );
+    expect((await site.apply('main.tf', unknown, '--strict-points', 'import-skipped')).code).toBe(2);
+    await site.apply('main.tf', unknown, '--prune');
+    expect(await site.ids('sns-subscription')).toEqual([]);
+    expect(await site.get('resources/sqs-queue/client')).toMatchObject({
+      definition: { attributes: { VisibilityTimeout: '120' } },
+    });
+  });
+
+  it('lets a renamed route keep its place in its log', async () => {
+    const site = await started();
+    const file = (name: string, paused: boolean) => ({
+      connectors: { kafka: { topics: ['orders'] }, aws: { queues: ['out'] } },
+      routes: [{ name, from: 'kafka.orders', to: 'sqs.out', paused }],
+    });
+    await site.apply('shop.yaml', file('first', true));
+    await site.cli('send', 'kafka.orders', 'unread');
+    expect((await site.apply('shop.yaml', file('second', false))).out).toContain('Applied: 1 changed.');
+    await expect.poll(() => site.get('queues/sqs.out')).toMatchObject({ ready: 1 });
   });
 
   it('refuses the resources of a protocol that is off', async () => {
@@ -241,12 +323,12 @@ describe('several files', () => {
 
   it('of one name are not taken for each other', async () => {
     const site = await started();
-    await site.apply('team-a/polymq.yaml', topics('a'));
-    expect(await site.apply('team-b/polymq.yaml', topics('b'))).toMatchObject({
+    await site.apply('team-a/deploy/polymq.yaml', topics('a'));
+    expect(await site.apply('team-b/deploy/polymq.yaml', topics('b'))).toMatchObject({
       code: 1,
       error: expect.stringContaining('--name'),
     });
-    await site.apply('team-b/polymq.yaml', topics('b'), '--name', 'team-b');
+    await site.apply('team-b/deploy/polymq.yaml', topics('b'), '--name', 'team-b');
     expect((await site.apply('checkout/polymq.yaml', topics('a', 'c'))).code).toBe(0);
     expect(await site.ids('sns-topic')).toEqual(['a', 'b', 'c']);
   });
@@ -283,6 +365,33 @@ describe('rights', () => {
       /ann.*apply ann\.yaml/,
     ])
       expect(out).toMatch(entry);
+  });
+
+  it('pass to the next caller for a route whose owner was removed', async () => {
+    const site = await secured();
+    const added = await site.cli(
+      'users',
+      'add',
+      'bob',
+      '--read',
+      '*',
+      '--write',
+      '*',
+      '--manage',
+      '*',
+      '--json',
+      '--token',
+      ROOT,
+    );
+    const [, token = ''] = /"token":"([^"]+)"/.exec(added.out) ?? [];
+    const file = { ...aws({ queues: ['in', 'out'] }), routes: [{ from: 'sqs.in', to: 'sqs.out' }] };
+    expect((await site.apply('shop.yaml', file, '--token', token)).code).toBe(0);
+    await site.cli('users', 'remove', 'bob', '--token', ROOT);
+    expect((await site.apply('shop.yaml', file, '--token', ROOT)).out).toContain(
+      'owner: "a user who was removed" → not set',
+    );
+    await site.cli('send', 'sqs.in', 'x', '--token', ROOT);
+    await expect.poll(() => site.get('queues/sqs.out', ROOT)).toMatchObject({ ready: 1 });
   });
 
   it("keep a user from reading, adopting or removing another's resources", async () => {
