@@ -35,8 +35,7 @@ export class ConfigWatch {
   latestSources: readonly DeclarationSource[];
   /** Rises when the files are written, and when one that their declarations name changes. */
   version = 0;
-  /** When `latest` was read, in Unix ms. */
-  readAt = Date.now();
+  #readAt: number | undefined;
   /** The keys of the settings whose changes wait for a restart. */
   restartNeeded: readonly string[] = [];
   readonly #files: ConfigFiles;
@@ -63,6 +62,11 @@ export class ConfigWatch {
     this.#files = files;
     this.#digest = digest;
     this.#stamp = stamp;
+  }
+
+  /** When `latest` was first asked for, in Unix ms. */
+  readAt(now: number): number {
+    return (this.#readAt ??= now);
   }
 
   get hasFiles(): boolean {
@@ -96,7 +100,7 @@ export class ConfigWatch {
     this.latest = fresh;
     this.latestSources = sources;
     this.version++;
-    this.readAt = Date.now();
+    this.#readAt = undefined;
     // The first and the last entry of a list decide whether its protocol asks for a login, which only a start changes.
     const takenKeys = enabledConnectors(this.loaded.config).flatMap(({ login }) =>
       login !== undefined && [this.loaded.config, fresh].every((one) => login.listed(one).length > 0)

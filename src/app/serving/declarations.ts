@@ -43,7 +43,7 @@ export async function readNodeConfiguration({
   const versions = await Promise.all(
     files.map(async (file) => ({ ...file, digest: await digestOfLists(file.lists) })),
   );
-  return { versions, readAt: configWatch?.readAt ?? clock.now() };
+  return { versions, readAt: configWatch?.readAt(clock.now()) ?? clock.now() };
 }
 
 /** An alias must exist before a resource takes its name, and a route needs its ends. */

@@ -74,10 +74,7 @@ export class Declarer {
         () => false,
       );
       if (isRemoved)
-        await this.#attempt(
-          item,
-          async () => void (await kind.create(itself, item.withoutReferences ?? item.definition)),
-        );
+        await this.#attempt(item, () => kind.create(itself, item.withoutReferences ?? item.definition));
     }
   }
 
@@ -88,7 +85,7 @@ export class Declarer {
     return isSameState(kinds.present(item)?.state, mark?.state ?? {});
   }
 
-  async #attempt(item: Item, work: () => Promise<void>): Promise<void> {
+  async #attempt(item: Item, work: () => Promise<unknown>): Promise<void> {
     try {
       await work();
     } catch (caught) {

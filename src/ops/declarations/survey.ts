@@ -92,6 +92,23 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
       }
     }
 
+  const leaving = await findLeaving(marks, files, { kinds, wanted });
+  return {
+    kinds,
+    items: byRank.flat(),
+    leaving,
+    wanted,
+    markCounts,
+    refusals,
+  };
+}
+
+async function findLeaving(
+  marks: readonly Mark[],
+  files: readonly DeclarationFile[],
+  { kinds, wanted }: Pick<Survey, 'kinds' | 'wanted'>,
+): Promise<readonly Leaving[]> {
+  const names = new Set(files.map(({ name }) => name));
   const incomplete = new Set(files.filter(({ gaps }) => gaps?.isIncomplete).map(({ name }) => name));
   const leavingByRank: Leaving[][] = [];
   await inSlices(marks, (mark) => {
@@ -108,14 +125,7 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
         mayBeSkipped: gone.some((file) => incomplete.has(file)),
       });
   });
-  return {
-    kinds,
-    items: byRank.flat(),
-    leaving: leavingByRank.reverse().flat(),
-    wanted,
-    markCounts,
-    refusals,
-  };
+  return leavingByRank.reverse().flat();
 }
 
 function declaresAny({ lists }: DeclarationFile, keys: readonly string[]): boolean {

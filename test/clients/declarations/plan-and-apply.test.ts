@@ -203,7 +203,7 @@ describe('plan and apply', () => {
     await site.start([], { CONNECTORS_AWS_WEBHOOK_ALLOW: 'loopback' });
     const server = createServer((_request, response) => response.writeHead(503).end()).listen(0, '127.0.0.1');
     await once(server, 'listening');
-    onTestFinished(() => void server.close().closeAllConnections());
+    onTestFinished(() => server.close().closeAllConnections());
     const file = (name: string) =>
       aws({
         buses: [

@@ -136,13 +136,13 @@ export function shovelKind(context: AdminContext, resources: ConnectorResources)
   const kind = collectionKind(resources, SHOVEL, {
     async conform(actor, id, definition) {
       // An unchanged shovel keeps its owner.
-      if (!isSameState(recordOf(id).value, definition['value'] as object))
+      if (!isSameState(recordOf(id).value, definition['value']))
         await operations?.update?.(actor, id, definition);
     },
     present({ id }, { state, links }) {
       const { value, copyQueue = '' } = recordOf(id);
       const sources = planOf(value).source.uris.filter(({ remote }) => remote === undefined);
-      const hasSecrets = !isSameState(value, state['value'] as object);
+      const hasSecrets = !isSameState(value, state['value']);
       const passwords = hasSecrets ? fingerprint(stringifyExactJson(canonicalState(value))) : undefined;
       return {
         state: canonicalState({ ...state, passwords }),
