@@ -40,7 +40,9 @@ export async function readDeclarationFiles(
   for (const { declared } of connectors) given.push(...((await declared.readFiles?.(config, log)) ?? []));
   const named = connectors.flatMap(({ declared }) => declared.pathsOf?.(config) ?? []);
   const files: Omit<VersionedFile, 'digest'>[] = [];
-  const nameOf = namerOf(given.flatMap(({ path }) => path ?? []));
+  const nameOf = namerOf(
+    given.flatMap(({ path, lists }) => (Object.keys(lists).length > 0 ? (path ?? []) : [])),
+  );
   for (const [name, parts] of Map.groupBy(given, ({ path }) =>
     path === undefined ? ENVIRONMENT : nameOf(path),
   )) {
@@ -59,14 +61,18 @@ export async function readDeclarationFiles(
   return files;
 }
 
-/** A file is known by its name. Several of one name get as many of their folders as tell them apart. */
+/** A file is known by its name. Several of one name that declare something get as many of their folders as tell them apart. */
 function namerOf(paths: readonly string[]): (path: string) => string {
   const all = [...new Set(paths.map((path) => resolve(path)))];
   const endOf = (path: string, parts: number): string => path.split(sep).slice(-parts).join('/');
   return (given) => {
     const path = resolve(given);
     let parts = 1;
-    while (all.some((other) => other !== path && endOf(other, parts) === endOf(path, parts))) parts++;
+    while (
+      all.includes(path) &&
+      all.some((other) => other !== path && endOf(other, parts) === endOf(path, parts))
+    )
+      parts++;
     return endOf(path, parts);
   };
 }
