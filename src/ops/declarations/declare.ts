@@ -138,7 +138,10 @@ export class Declarer {
     const rival = this.#rivalOf(existing);
     let replaced: Pick<Step, 'action' | 'messages'> | undefined;
     try {
-      if (item.claim !== IMPLIED && (before !== undefined || item.withoutReferences !== undefined))
+      const isOnlyOne =
+        run.parts.survey.wanted.get(keyOf({ kind: item.kind, id: existing.id }))?.length === 1;
+      const setsFields = item.claim !== IMPLIED || (item.losesSettings && isOnlyOne);
+      if (setsFields && (before !== undefined || item.withoutReferences !== undefined))
         await this.#kindOf(item).conform(run.actor, existing.id, item.definition);
     } catch (caught) {
       if (!(caught instanceof FixedFields) || before === undefined) throw caught;

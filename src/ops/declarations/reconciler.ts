@@ -8,7 +8,7 @@ import type { Caller } from '../resources/types.ts';
 import { Declarer } from './declare.ts';
 import { Kinds } from './kinds.ts';
 import { MarkWriter } from './mark-writer.ts';
-import { FILE_KIND, type FileRecord } from './marks.ts';
+import { FILE_KIND, keyOf, type FileRecord } from './marks.ts';
 import { Remover } from './remove.ts';
 import { Run, type RunParts } from './run.ts';
 import { survey, type Survey } from './survey.ts';
@@ -19,6 +19,7 @@ import {
   type Outcome,
   type Progress,
   type Refusal,
+  type Step,
   type Target,
 } from './types.ts';
 import { recordVersions, type VersionedFile } from './versions.ts';
@@ -71,6 +72,13 @@ export class Reconciler {
   /** What `apply` would do now. */
   async plan(edit: Edit): Promise<Outcome> {
     return this.#rehearse(edit, await this.#survey(edit));
+  }
+
+  /** Finds out which of the steps that wait for another resource would be done with `prunes`, because that resource would go too. */
+  async explainWaiting(edit: Edit, waiting: readonly Step[]): Promise<readonly Step[]> {
+    if (edit.prunes || waiting.every(({ needsPrune }) => needsPrune === true)) return waiting;
+    const pruned = new Set((await this.plan({ ...edit, prunes: true })).steps.map(keyOf));
+    return waiting.map((step) => ({ ...step, needsPrune: pruned.has(keyOf(step)) }));
   }
 
   /** Rehearses the edit, and applies it unless a refusal stops it. After an interruption, the same edit finishes it. */

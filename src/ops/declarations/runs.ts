@@ -113,7 +113,7 @@ export class Runs {
       );
     return {
       steps,
-      waiting,
+      waiting: refusals.length > 0 ? waiting : await reconciler.explainWaiting(edit, waiting),
       adopted,
       isApplied,
       refusals: refusals.map(({ file, place, kind, reason }) => ({ file, place, kind, reason })),

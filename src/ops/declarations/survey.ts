@@ -3,7 +3,7 @@ import { inSlices } from '../../base/slices.ts';
 import type { Declaration } from '../../connectors/kit/declared/declared-kinds.ts';
 import { describeError } from '../../core/errors.ts';
 import { Kinds } from './kinds.ts';
-import { allMarks, claimOf, IMPLIED, keyOf, markOf, type Mark } from './marks.ts';
+import { allMarks, claimOf, IMPLIED, keyOf, LEFT_OVER, markOf, type Mark } from './marks.ts';
 import { isSameState } from '../../connectors/kit/declared/states.ts';
 import { digestOf } from './states.ts';
 import type { DeclarationFile, Refusal, Target } from './types.ts';
@@ -19,6 +19,8 @@ export interface Item extends Declaration {
   readonly isUnchanged: boolean;
   /** It is unchanged, and so is the resource. */
   readonly isSettled: boolean;
+  /** It is implied, and only this file had declared it, so its fields return to their defaults. */
+  readonly losesSettings: boolean;
 }
 
 /** A resource that these files have declared before, and no longer do. */
@@ -72,12 +74,7 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
         needs.size > 0 && needs.has(`${kind.split('-').at(-1) ?? ''} ${String(definition['name'])}`);
       const add = (declaration: Declaration): void => {
         try {
-          const item = itemOf(
-            live,
-            kinds,
-            file.name,
-            isOnlyNeeded(declaration) ? { ...declaration, isImplied: true } : declaration,
-          );
+          const item = itemOf(live, kinds, file.name, declaration, isOnlyNeeded(declaration));
           (byRank[kinds.get(item.kind).rank] ??= []).push(item);
           if (item.id !== undefined)
             wanted.getOrInsert(keyOf({ kind: item.kind, id: item.id }), []).push(file.name);
@@ -132,8 +129,15 @@ function declaresAny({ lists }: DeclarationFile, keys: readonly string[]): boole
   return keys.some((key) => (lists[key]?.length ?? 0) > 0);
 }
 
-function itemOf({ broker }: Target, kinds: Kinds, file: string, declaration: Declaration): Item {
-  const { kind, definition, isImplied = false } = declaration;
+function itemOf(
+  { broker }: Target,
+  kinds: Kinds,
+  file: string,
+  declaration: Declaration,
+  isOnlyNeeded: boolean,
+): Item {
+  const { kind, definition } = declaration;
+  const isImplied = isOnlyNeeded || declaration.isImplied === true;
   const id = kinds.get(kind).declared.idOf(definition);
   const claim = isImplied ? IMPLIED : digestOf(definition);
   const mark = id === undefined ? undefined : markOf(broker.registry, keyOf({ kind, id }));
@@ -145,5 +149,8 @@ function itemOf({ broker }: Target, kinds: Kinds, file: string, declaration: Dec
     (isImplied
       ? mark === undefined || isUnchanged
       : isUnchanged && mark?.fixedFields === undefined && isSameState(present.state, mark?.state));
-  return { ...declaration, file, claim, id, isUnchanged, isSettled };
+  const declaring = (mark?.claims ?? []).filter(([, one]) => one !== IMPLIED && one !== LEFT_OVER);
+  // What an import only refers to has moved to another file, which may be applied later.
+  const losesSettings = isImplied && !isOnlyNeeded && declaring.length === 1 && declaring[0]?.[0] === file;
+  return { ...declaration, file, claim, id, isUnchanged, isSettled, losesSettings };
 }

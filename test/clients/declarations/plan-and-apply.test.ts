@@ -130,6 +130,21 @@ describe('plan and apply', () => {
     expect((await channel.checkQueue('mine')).messageCount).toBe(1);
   });
 
+  it('takes the tags from a schedule group that only a schedule still names', async () => {
+    const site = await started();
+    const schedules = [
+      { name: 's', group: 'g', expression: 'rate(1 hour)', target: { queue: 'jobs', input: 'x' } },
+    ];
+    await site.apply(
+      'shop.yaml',
+      aws({ queues: ['jobs'], schedules, scheduleGroups: [{ name: 'g', tags: { team: 'a' } }] }),
+    );
+    expect((await site.apply('shop.yaml', aws({ queues: ['jobs'], schedules }))).out).toContain(
+      'tags.team: "a" → not set',
+    );
+    expect((await site.plan('shop.yaml', aws({ queues: ['jobs'], schedules }))).code).toBe(0);
+  });
+
   it('removes queues that dead-letter to each other', async () => {
     const site = await started();
     const queue = (name: string, other: string) => ({

@@ -26,7 +26,10 @@ export function comparable(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value))
     return value.map(comparable).sort((a, b) => JSON.stringify(a).localeCompare(JSON.stringify(b)));
-  const fields = Object.entries(value).filter(([name]) => !ASSIGNED.test(name));
+  // A queue without a type is classic, and none is replaced because its file has spelt that out.
+  const fields = Object.entries(value).filter(
+    ([name, one]) => !ASSIGNED.test(name) && !(name === 'x-queue-type' && one === 'classic'),
+  );
   return Object.fromEntries(
     fields.sort(([a], [b]) => a.localeCompare(b)).map(([name, one]) => [name, comparable(one)]),
   );
