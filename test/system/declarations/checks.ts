@@ -52,6 +52,7 @@ export async function expectDeclared(site: Site, file: object, reference: Whole)
 /** The keys of the resources that exist only for the sake of one that waits. */
 function partsOf({ kind, id, name }: Result['waiting'][number], keys: readonly string[]): string[] {
   if (kind.startsWith('servicebus-')) return [`servicebus-dead-letter-queue ${id}`];
+  if (kind === 'amqp-vhost') return keys.filter((key) => key.startsWith(`amqp-exchange ${id}/amq%2E`));
   if (kind !== 'eventbridge-archive') return [];
   return keys.filter((key) => key.endsWith(`:Events-Archive-${name}`));
 }

@@ -2,6 +2,7 @@ import { unescape } from 'node:querystring';
 import { percentDecode } from '../../../base/percent.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
+import { canonicalState } from '../../kit/declared/states.ts';
 import type { KindDescription } from '../../kit/resources/resource-kinds.ts';
 import {
   linkTo,
@@ -231,7 +232,7 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Bind
   const filter =
     one.arguments.size === 0
       ? routingKey
-      : `${routingKey} ${JSON.stringify(tableToJson(one.arguments))}`.trim();
+      : `${routingKey} ${JSON.stringify(canonicalState(tableToJson(one.arguments) as object))}`.trim();
   const routing = (): ResourceRouting => ({
     links: [
       ...linkTo('source', 'amqp-exchange', resourceKey(vhost, source)),

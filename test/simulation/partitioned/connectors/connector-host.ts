@@ -85,9 +85,18 @@ export class ConnectorHost implements Connectors {
     if ((await this.#departure.election.leading.catch(() => undefined)) === undefined || this.isStopping)
       return;
     const { serving } = this;
-    await (this.#takingOver = serving.startWithRoutes(async () => {
-      await serving.lead();
-      this.member.node.lead();
+    await (this.#takingOver = serving.lead({
+      start: async () => {
+        await serving.takeOver();
+        this.member.node.lead();
+      },
+      // What a simulation declares is valid, so it needs no rehearsal.
+      brokerOf: () => ({
+        live: serving.target(),
+        withScratch: () => Promise.reject(new Error('A simulated node has no scratch broker')),
+        isDisposable: true,
+        hasMessages: true,
+      }),
     }));
     this.hasTakenOver = true;
   }
