@@ -31,8 +31,8 @@ export class Declarer {
   readonly #linking: (readonly [Item, Present])[] = [];
   /** The replacements that wait. */
   readonly #postponed: Existing[] = [];
-  /** A removal may have taken other resources along. */
-  #hasReplaced = false;
+  /** Each of these removals may have taken other resources along. */
+  #replacements = 0;
 
   constructor(run: Run) {
     this.#run = run;
@@ -45,14 +45,21 @@ export class Declarer {
       if (item.isSettled && item.id !== undefined && item.claim !== IMPLIED)
         this.#declared.getOrInsert(keyOf({ kind: item.kind, id: item.id }), item);
     const deferred: Existing[] = [];
+    const declare = (item: Item): Promise<void> =>
+      this.#attempt(item, async () => {
+        const existing = await this.#create(item);
+        if (item.withoutReferences === undefined) await this.#finish(existing);
+        else deferred.push(existing);
+      });
+    const temporary: Item[] = [];
     for (const item of items) {
       await run.yieldTurn();
-      if (!this.#isSettled(item))
-        await this.#attempt(item, async () => {
-          const existing = await this.#create(item);
-          if (item.withoutReferences === undefined) await this.#finish(existing);
-          else deferred.push(existing);
-        });
+      const replacements = this.#replacements;
+      if (!this.#isSettled(item)) await declare(item);
+      // An auto-delete exchange ends with the last queue that was bound to it.
+      if (this.#replacements > replacements)
+        for (const one of temporary) if (run.parts.kinds.present(one) === undefined) await declare(one);
+      if (this.#isTemporary(item)) temporary.push(item);
       run.advance();
     }
     for (const existing of deferred) {
@@ -79,10 +86,14 @@ export class Declarer {
   }
 
   #isSettled(item: Item): boolean {
-    if (!item.isSettled || !this.#hasReplaced || item.id === undefined) return item.isSettled;
+    if (!item.isSettled || this.#replacements === 0 || item.id === undefined) return item.isSettled;
     const { kinds, marks } = this.#run.parts;
     const mark = marks.get(keyOf({ kind: item.kind, id: item.id }));
     return isSameState(kinds.present(item)?.state, mark?.state ?? {});
+  }
+
+  #isTemporary({ kind, id }: Item): boolean {
+    return id !== undefined && this.#run.parts.marks.get(keyOf({ kind, id }))?.isTemporary === true;
   }
 
   async #attempt(item: Item, work: () => Promise<unknown>): Promise<void> {
@@ -227,7 +238,7 @@ export class Declarer {
     if (foreign.length > 0)
       throw invalidArgument(`${taken}, and removing that would cut off ${run.nameDependents(foreign)}`);
     if (!prunes) throw invalidArgument(`${taken}. \`polymq apply --prune\` removes that first`);
-    this.#hasReplaced = true;
+    this.#replacements++;
     await declared.remove(run.actor, resource.id, false);
     marks.set(key, undefined);
     run.record({ action: 'remove', ...resource, type: declared.type, name: present.name, file, messages });
@@ -260,7 +271,7 @@ export class Declarer {
       return undefined;
     }
     const kind = this.#kindOf(item);
-    this.#hasReplaced = true;
+    this.#replacements++;
     await kind.remove(run.actor, id, false);
     await kind.create(run.actor, item.definition);
     return { action: 'replace', messages };
@@ -272,6 +283,7 @@ export class Declarer {
     const { kind, file, claim } = item;
     const key = keyOf({ kind, id });
     const old = marks.get(key);
+    if (item.id !== undefined && item.id !== id) this.#dropClaim(item, item.id);
     const others = (old?.claims ?? []).filter(([name, one]) => name !== file && one !== LEFT_OVER);
     const isDeclaredToo = claim === IMPLIED && this.#declared.get(key)?.file === file;
     const claims = isDeclaredToo ? (old?.claims ?? []) : [...others, [file, claim] as const].sort();
@@ -291,6 +303,15 @@ export class Declarer {
         label,
         isVisibleTo: (client) => present.isVisibleTo(client),
       });
+  }
+
+  /** A resource that went with a replaced one may come back under a new id, as an SNS subscription does. */
+  #dropClaim({ kind, file }: Item, formerId: string): void {
+    const { marks } = this.#run.parts;
+    const key = keyOf({ kind, id: formerId });
+    const mark = marks.get(key);
+    if (mark !== undefined)
+      marks.set(key, { ...mark, claims: mark.claims.filter(([name]) => name !== file) });
   }
 
   async #checkLinks(): Promise<void> {

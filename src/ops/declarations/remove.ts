@@ -141,7 +141,9 @@ export class Remover {
       this.#run.requireControl(one.present);
       this.#run.waiting.push({ ...this.#stepOf(one), reason, needsPrune: false });
     }
-    marks.set(keyOf(mark), wasDeclared ? { ...mark, claims: [[file, LEFT_OVER]] } : undefined);
+    // What uses it may itself be waiting for `--prune`, and then that run removes both.
+    if (wasDeclared || this.#run.waiting.length === 0)
+      marks.set(keyOf(mark), wasDeclared ? { ...mark, claims: [[file, LEFT_OVER]] } : undefined);
     return true;
   }
 

@@ -45,14 +45,22 @@ export async function expectDeclared(site: Site, file: object, reference: Whole)
     waiting.map(({ action, name }) => `${codes[action]} ${name}`).sort(),
   );
   const resources = await resourcesOf(site);
-  const kept = waiting.flatMap((step) => [keyOf(step), ...partsOf(step, Object.keys(resources))]);
+  const kept = waiting.flatMap((step) => [
+    keyOf(step),
+    ...partsOf(step, Object.keys({ ...resources, ...reference.resources })),
+  ]);
   expectSame(resources, reference.resources, kept);
 }
 
 /** The keys of the resources that exist only for the sake of one that waits. */
 function partsOf({ kind, id, name }: Result['waiting'][number], keys: readonly string[]): string[] {
-  if (kind.startsWith('servicebus-')) return [`servicebus-dead-letter-queue ${id}`];
-  if (kind === 'amqp-vhost') return keys.filter((key) => key.startsWith(`amqp-exchange ${id}/amq%2E`));
+  if (kind.startsWith('servicebus-'))
+    return [
+      `servicebus-dead-letter-queue ${id}`,
+      ...keys.filter((key) => key.startsWith(`servicebus-rule ${id},`)),
+    ];
+  if (kind.startsWith('amqp-'))
+    return keys.filter((key) => key.startsWith(`amqp-exchange ${id.split('/')[0]}/amq%2E`));
   if (kind !== 'eventbridge-archive') return [];
   return keys.filter((key) => key.endsWith(`:Events-Archive-${name}`));
 }

@@ -73,7 +73,7 @@ export function declaredResources(context: AdminContext, users: LocalAccess): De
 
 /** A queue's declaration changes with its virtual host's default type, so that the queue is compared again. */
 function withDefaultTypes(declarations: readonly Declaration[]): readonly Declaration[] {
-  const vhosts = declarations.filter(({ kind }) => kind === 'amqp-vhost');
+  const vhosts = declarations.filter(({ kind, isImplied }) => kind === 'amqp-vhost' && isImplied !== true);
   const types = new Map(vhosts.map(({ definition }) => [definition['name'], definition['defaultQueueType']]));
   return declarations.map((one) => {
     const defaultType = one.kind === 'amqp-queue' ? types.get(one.definition['vhost']) : undefined;

@@ -62,7 +62,7 @@ function firstQuorumQueue(
   declarations: readonly Declaration[],
 ): { vhost: string; queue: string } | undefined {
   const definitionsOf = (kind: string) =>
-    declarations.flatMap((one) => (one.kind === kind ? [one.definition] : []));
+    declarations.flatMap((one) => (one.kind === kind && one.isImplied !== true ? [one.definition] : []));
   const defaults = new Map(definitionsOf('amqp-vhost').map((one) => [one['name'], one['defaultQueueType']]));
   const found = definitionsOf('amqp-queue').find(
     (one) => ((one['arguments'] as Table)['x-queue-type'] ?? defaults.get(one['vhost'])) === 'quorum',
