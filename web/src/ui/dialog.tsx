@@ -38,11 +38,13 @@ export function Dialog({ title, close, isDrawer = false, children }: DialogProps
 interface FormDialogProps extends DialogProps {
   readonly button: string;
   readonly isDangerous?: boolean;
+  readonly isDisabled?: boolean;
   /** The dialog closes when this succeeds, and shows the error when it fails. */
   readonly submit: (signal: AbortSignal) => Promise<void>;
 }
 
-export function FormDialog({ button, isDangerous = false, submit, children, ...dialog }: FormDialogProps) {
+export function FormDialog(props: FormDialogProps) {
+  const { button, isDangerous = false, isDisabled = false, submit, children, ...dialog } = props;
   const task = useTask();
   const onSubmit = (event: Event): void => {
     event.preventDefault();
@@ -60,7 +62,11 @@ export function FormDialog({ button, isDangerous = false, submit, children, ...d
           <button type="button" onClick={dialog.close}>
             Cancel
           </button>
-          <button class={isDangerous ? 'danger' : 'primary'} aria-disabled={task.isBusy}>
+          <button
+            class={isDangerous ? 'danger' : 'primary'}
+            disabled={isDisabled}
+            aria-disabled={task.isBusy}
+          >
             {button}
           </button>
         </div>

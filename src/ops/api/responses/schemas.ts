@@ -1,5 +1,6 @@
 // Every response of the admin API. An export's name is also its name in the OpenAPI document and in the console's types.
 // After a change, run `npm run generate -- openapi`.
+export * from './actions.ts';
 export * from './broker.ts';
 export * from './channels.ts';
 export * from './declarations.ts';

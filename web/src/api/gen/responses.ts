@@ -1,5 +1,58 @@
 // Generated from src/ops/api/responses by `npm run generate -- openapi`. Do not edit.
 
+/** What an action on a resource would do, or has done. */ export type ActionReport = {
+  /** Nothing was changed. The sentences say what the action would do now. */ readonly dryRun: boolean;
+  /** One sentence that names the action and its resource. */ readonly summary: string;
+  /** A sentence for each consequence, the gravest first. */ readonly details: ReadonlyArray<string>;
+  readonly action: "create" | "update" | "delete" | "purge";
+  /** In the dry run of a creation, an id that the broker assigns is only an example. */ readonly resource: {
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+  };
+  /** Creating a resource that exists is `unchanged` or `changed`, unless the protocol refuses it. */ readonly outcome: "created" | "changed" | "unchanged" | "deleted" | "purged";
+  /** It deletes messages, lets them expire sooner, or leaves them undeliverable. */ readonly losesMessages: boolean;
+  /** Of the resource and of those that go with it. A deletion counts them just before it acts. */ readonly destroyed: {
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+    /** In the dead-letter queues that are part of a resource. */ readonly deadLetters: number;
+    /** In logs. */ readonly records: number;
+    /** The committed offsets of consumer groups, one for each partition. */ readonly offsets: number;
+  };
+  /** The messages that stay. */ readonly kept: ReadonlyArray<{
+    readonly count: number;
+    readonly reason: string;
+  }>;
+  /** The fields that get another value. An absent value is not set. */ readonly changes: ReadonlyArray<{
+    readonly field: string;
+    readonly from?: unknown;
+    readonly to?: unknown;
+  }>;
+  /** The first 100 resources that go with it and that the caller may see. */ readonly removed: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+  }>;
+  readonly removedTotal: number;
+  /** The first 100 resources that stay, lose something that they use, and that the caller may see. */ readonly dependents: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** What the deleted resource was to it. `dead-letter`: its dead letters have no queue to go to any more. */ readonly relation: "source" | "target" | "dead-letter" | "alternate";
+  }>;
+  readonly dependentsTotal: number;
+  /** The consumers and waiting receives of what is deleted. */ readonly consumers: number;
+  /** The files that declare it or a resource that goes with it. */ readonly declaredIn: ReadonlyArray<string>;
+};
+/** What an action would do, or has done, in sentences. */ export type ActionStatement = {
+  /** Nothing was changed. The sentences say what the action would do now. */ readonly dryRun: boolean;
+  /** One sentence that names the action and its resource. */ readonly summary: string;
+  /** A sentence for each consequence, the gravest first. */ readonly details: ReadonlyArray<string>;
+};
 export type Alias = {
   readonly alias: string;
   readonly channel: string;
@@ -259,6 +312,9 @@ export type DeclarationStep = {
 /** A resource's settings under its protocol's names. `GET /api/v1/resource-kinds` lists each kind's fields. */ export type Definition = Readonly<Record<string, unknown>>;
 export type DeletedCaptures = {
   readonly deleted: number;
+};
+export type Deletion = {
+  readonly report: ActionReport;
 };
 export type Destinations = {
   readonly destinations: ReadonlyArray<{
@@ -699,6 +755,12 @@ export type PurgeResult = {
 export type QueueList = {
   readonly queues: ReadonlyArray<QueueStats>;
   /** The list was cut. Use a longer prefix. */ readonly more: boolean;
+};
+/** The messages that were deleted. It has `report` if that was asked for. */ export type QueueRemoval = {
+  readonly ready: number;
+  readonly delayed: number;
+  readonly inFlight: number;
+  readonly report?: ActionReport;
 };
 /** Events are counted since the broker started. */ export type QueueStats = {
   readonly channel: string;
