@@ -31,7 +31,7 @@ export const SECURITY: Topic = {
       summary: 'Grant and revoke rights',
       access: 'administrator',
       body: fromShape(rightsChange),
-      responses: { 200: ['Changed.', 'User'] },
+      responses: { 200: ['Changed.', 'ChangedUser'] },
       errors: [404, 412],
     },
     'POST /api/v1/users/{name}/rotate': {

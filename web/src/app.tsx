@@ -1,8 +1,10 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { hasStatus } from './api/client.ts';
+import { hasStatus, token } from './api/client.ts';
+import type { SecurityStatus, SignInMethods } from './api/gen/responses.ts';
 import type { Kind, Overview, Protocols } from './api/types.ts';
 import { setProtocols } from './lib/protocols.ts';
 import { useRoute, type Route } from './lib/route.ts';
+import { Session, useMayAdminister } from './lib/session.ts';
 import { useApi, type Loaded } from './lib/use-api.ts';
 import { AuditPage } from './pages/audit.tsx';
 import { CapturesPage } from './pages/captures.tsx';
@@ -21,7 +23,7 @@ import { listOf, LISTS } from './resources/lists.tsx';
 import { ResourcePage } from './resources/resource-page.tsx';
 import { SchemasPage } from './schemas/schemas-page.tsx';
 import { SubjectPage } from './schemas/subject-page.tsx';
-import { Sidebar } from './sidebar.tsx';
+import { ADMINISTRATORS_PAGES, Sidebar } from './sidebar.tsx';
 import { TopologyPage } from './topology/topology-page.tsx';
 import { TracePage } from './trace/trace-page.tsx';
 import { PageHeader } from './ui/layout.tsx';
@@ -29,11 +31,30 @@ import { Alert, Failure, Loading, Notices } from './ui/states.tsx';
 
 const OVERVIEW_MS = 5_000;
 const KINDS_MS = 10_000;
+const SESSION_MS = 10_000;
 
-/** The sign-in replaces the whole console, which then polls no more. */
+/**
+ * The sign-in replaces the whole console, which then polls no more. One request tries the token before any other is sent, so that a
+ * wrong password is one failed login.
+ */
 export function App() {
   const [isRefused, setRefused] = useState(false);
-  return isRefused ? <SignIn /> : <Console onRefused={() => setRefused(true)} />;
+  const hasToken = useRef(token.get() !== '').current;
+  const methods = useApi<SignInMethods>(hasToken ? undefined : 'sign-in', 0);
+  const isLoggedOut = isRefused || methods.data?.isRequired === true;
+  const mayTry = !isLoggedOut && (hasToken || (methods.data ?? methods.error) !== undefined);
+  const status = useApi<SecurityStatus>(mayTry ? 'security' : undefined, SESSION_MS);
+  const isInvalid = hasStatus(status.error, 401);
+  useEffect(() => {
+    if (isInvalid) setRefused(true);
+  }, [isInvalid]);
+  if (isLoggedOut) return <SignIn />;
+  if (isInvalid || (status.data ?? status.error) === undefined) return null;
+  return (
+    <Session.Provider value={status.data}>
+      <Console onRefused={() => setRefused(true)} />
+    </Session.Provider>
+  );
 }
 
 function Console({ onRefused }: { readonly onRefused: () => void }) {
@@ -84,6 +105,8 @@ function Page(props: {
 }) {
   const { route, overview, protocols } = props;
   const { page, name, params } = route;
+  if (!useMayAdminister() && ADMINISTRATORS_PAGES.includes(page))
+    return <PageHeader title="For administrators" about="Only an administrator can open this page." />;
   if (page === 'cluster') return <ClusterPage />;
   if (protocols.data === undefined)
     return protocols.error === undefined ? (

@@ -1,7 +1,8 @@
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
 import { token } from './api/client.ts';
 import logo from './icon.svg';
 import { linkTo } from './lib/route.ts';
+import { Session, useMayAdminister } from './lib/session.ts';
 import { switchTheme } from './lib/theme.ts';
 import { Icon, type IconName } from './ui/icon.tsx';
 
@@ -34,6 +35,8 @@ const GROUPS: Readonly<Record<string, readonly (readonly [page: string, title: s
     ],
   };
 
+export const ADMINISTRATORS_PAGES = ['connections', 'memory', 'strict', 'users', 'audit'];
+
 function signOut(): void {
   token.set('');
   location.reload();
@@ -48,6 +51,8 @@ export function Sidebar({
   readonly version: string | undefined;
 }) {
   const [isOpen, setOpen] = useState(false);
+  const session = useContext(Session);
+  const mayAdminister = useMayAdminister();
   return (
     <header class={isOpen ? 'sidebar open' : 'sidebar'}>
       <a class="brand" href="#/">
@@ -60,7 +65,7 @@ export function Sidebar({
         {Object.entries(GROUPS).map(([group, links]) => (
           <div key={group}>
             {group !== '' && <p>{group}</p>}
-            {links.map(([page, title, icon]) => (
+            {links.filter(([page]) => mayAdminister || !ADMINISTRATORS_PAGES.includes(page)).map(([page, title, icon]) => (
               <a
                 key={page}
                 href={linkTo(page)}
@@ -73,6 +78,11 @@ export function Sidebar({
           </div>
         ))}
         <div class="sidebar-end">
+          {session !== undefined && session.user !== 'anonymous' && (
+            <small class="signed-in">
+              Signed in as <b>{session.user}</b>
+            </small>
+          )}
           <button onClick={switchTheme}>
             <Icon name="theme" /> Switch theme
           </button>

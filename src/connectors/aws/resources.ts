@@ -14,6 +14,9 @@ import {
   type ResourceRouting,
 } from '../kit/resources/resources.ts';
 import { isListed } from './shared/access/ownership.ts';
+import { hideUnlisted } from './shared/access/trace-mentions.ts';
+import type { HiddenInTrace } from '../kit/resources/trace-mentions.ts';
+import { endpointName } from '../../transport/outgoing/post-events.ts';
 import { topicResource } from './shared/access/requirements.ts';
 import type { AwsConfig } from './config/config.ts';
 import { SNS_SUBSCRIPTION, SNS_TOPIC, SQS_QUEUE } from './declared/kinds.ts';
@@ -73,8 +76,9 @@ const HANDSHAKES_STAY = 'It holds pending SNS subscription confirmations and can
 const QUEUE_LINKS: LinkIndexes = {
   'dead-letter': linkIndex<QueueRecord>(QUEUE_KIND, (record, name) => deadLetterQueueOf({ name, record })),
 };
+const BY_TOPIC = linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topic }) => topic);
 const SUBSCRIPTION_LINKS: LinkIndexes = {
-  source: linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topic }) => topic),
+  source: BY_TOPIC,
   target: linkIndex<SubscriptionRecord>(
     SUBSCRIPTION_KIND,
     (record, key) => withoutFilter(key, record).queueName,
@@ -132,7 +136,7 @@ export function awsResources(
       ...events.collections,
       { kind: 'sqs-queue', description: SQS_QUEUE, format: SQS_FORMAT, ...queues },
       { kind: 'sns-topic', description: SNS_TOPIC, ...topics },
-      { kind: 'sns-subscription', description: SNS_SUBSCRIPTION, ...subscriptions },
+      { kind: 'sns-subscription', description: SNS_SUBSCRIPTION, hiddenInTrace: hiddenSubscriptions(registry), ...subscriptions },
       ...schedulerCollections(registry, config),
     ],
     decoders: AWS_DECODERS,
@@ -209,6 +213,15 @@ function topic(config: AwsConfig, name: string, { attributes, tags }: TopicRecor
       links: [],
     }),
   };
+}
+
+function hiddenSubscriptions(registry: RegistryView): HiddenInTrace {
+  return hideUnlisted(SNS_PREFIX, function* subscriptionsOf(channel) {
+    const topic = nameOfKey(channel.slice(SNS_PREFIX.length));
+    for (const { value } of registry.scanGroup<SubscriptionRecord>(BY_TOPIC, topic))
+      if (topicResource(value.topic) === channel)
+        yield { owned: ownedSubscription(value), names: [endpointName(value.endpoint)] };
+  });
 }
 
 /** Reads a subscription without its filter policy, which is costly to compile. */

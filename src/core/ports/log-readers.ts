@@ -25,6 +25,8 @@ export interface LogWait {
   /** The reader, as in message events. */
   readonly consumer?: string | undefined;
   readonly ahead?: number | undefined;
+  /** Present if `sentence` names something with access rules of its own: its channel, and the sentence without the name. */
+  readonly named?: { readonly channel: ChannelName; readonly without: string } | undefined;
   /** A resource of nearly the same name that has a reader, if this one has none. The client may have no right to it. */
   readonly similar?: ChannelName | undefined;
   /** The message will probably keep waiting until somebody acts. */

@@ -117,7 +117,8 @@ export interface MissedRoutes {
   read(routingKey: string, isTarget?: (target: ChannelName) => boolean): readonly MissedRoute[];
 }
 
-export type MissedRoute = Pick<MessageEvent, 'target' | 'reason'>;
+/** `source` is present if the route begins at another exchange than the one that was published to. */
+export type MissedRoute = Pick<MessageEvent, 'source' | 'target' | 'reason'>;
 
 /** A message as the clients of a resource see it. */
 export interface MessageContent {

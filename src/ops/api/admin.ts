@@ -232,10 +232,10 @@ function addStreams(
   return streams;
 }
 
-function addSecurity(app: Routes, clients: ApiClients, { access, clock, metrics }: AdminOptions): void {
+function addSecurity(app: Routes, clients: ApiClients, { access, clock, metrics, resources }: AdminOptions): void {
   if (access === undefined) return;
   securityRoutes(app, clients, access);
-  userRoutes(app, clients, access, clock);
+  userRoutes(app, clients, access, { clock, resources });
   if (!access.guardsMetrics || metrics === undefined) return;
   app.get('/metrics', async (request, reply) => {
     // A standby sends HEAD to learn whether its client may have the standby's own metrics.

@@ -14,6 +14,9 @@ import {
   type ResourceLink,
   type ResourceOperations,
 } from '../../connectors/kit/resources/resources.ts';
+import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
+import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
+import type { TraceMention } from '../../connectors/kit/resources/trace-mentions.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
 import { BrokerError } from '../../core/errors.ts';
 import { routeChanges } from './definition.ts';
@@ -75,6 +78,13 @@ const BY_CHANNEL: readonly RegistryIndex[] = [
   { kind: ROUTE_KIND, groupOf: ({ key }) => deadLetterQueueOf(key) },
 ];
 
+/** A route is the consumer at its source, the sender at its target, and the first subject of the reasons that it gives. */
+function routesNamedIn({ consumer = '', client = '', reason = '' }: TraceMention): readonly string[] {
+  return [consumer, client, reason].flatMap(
+    (text) => /^(?:by |the filter of )?route[ :]([\w.-]+)/.exec(text)?.[1] ?? [],
+  );
+}
+
 /** Routes as resources. `lookup` has the resources of the connectors. */
 export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResources {
   const resourceOf = (name: string, record: RouteRecord): Resource => {
@@ -124,6 +134,14 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
           fields: FIELDS,
         },
         ...registryCollection<RouteRecord>(lookup.broker.registry, ROUTE_KIND, resourceOf),
+        hiddenInTrace: (client) => {
+          const isHidden = (name: string): boolean => {
+            const record = lookup.broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value;
+            return record === undefined ? !isAdministrator(client) : !isVisible(resourceOf(name, record), client);
+          };
+          const known = new Map<string, boolean>();
+          return (mention) => routesNamedIn(mention).some((name) => known.getOrInsertComputed(name, isHidden));
+        },
         linkedTo: (_relation, end) => routesAt(lookup, end).map(({ key, value }) => resourceOf(key, value)),
         operations: operationsOf(lookup, host),
       },

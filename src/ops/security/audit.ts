@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
+import { containsIgnoringCase } from '../../base/text-search.ts';
 import type { Origin } from '../../core/access/resource.ts';
 import type { Json } from '../api/responses/json.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
@@ -64,7 +65,7 @@ export class AuditLog {
   }
 
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
-  record(type: AuditType, user: string, origin: Origin, what = ''): void {
+  record(type: AuditType, user: string, origin: Origin, what = '', operation?: string): void {
     const section = (this.#sections[type] ??= {
       entries: [],
       latest: new Map(),
@@ -74,7 +75,7 @@ export class AuditLog {
     });
     const { entries, latest } = section;
     const { protocol, address } = origin;
-    const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}`;
+    const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}\n${shorten(operation ?? '')}`;
     const at = this.#clock.now();
     const same = type === 'user' ? undefined : latest.get(key);
     // The order of changes matters, so a change merges only with the one just before it.
@@ -92,6 +93,7 @@ export class AuditLog {
       protocol,
       address,
       detail: detach(shorten(what)),
+      ...(operation !== undefined && { operation: detach(shorten(operation)) }),
     };
     const entry = { at, ...fields, count: 1 };
     entries.push({ key, entry, sequence: this.#sequence++ });
@@ -109,9 +111,10 @@ export class AuditLog {
   }
 
   #find({ type, search, max }: AuditQuery): Entry[] {
+    const hasText = containsIgnoringCase(search);
     return (type === undefined ? AUDIT_TYPES : [type])
       .flatMap((one) => this.#sections[one]?.entries ?? [])
-      .filter(({ key }) => key.includes(search))
+      .filter(({ key }) => hasText(key))
       .sort((a, b) => b.sequence - a.sequence)
       .slice(0, max)
       .map(({ entry }) => ({ ...entry, node: this.#bus.label }));

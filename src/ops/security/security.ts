@@ -8,6 +8,7 @@ import {
   nameInToken,
   type SharedPortGuard,
 } from '../../connectors/kit/access/identity.ts';
+import { attemptedOperation } from '../../connectors/kit/access/attempted.ts';
 import type { TlsSource } from '../../transport/net/tls-gate.ts';
 import {
   OpenGate,
@@ -274,7 +275,7 @@ export class Security {
         if (access === 'write') this.#refusals.note({ cause: 'right', user: clientId, detail: channel });
         if (policy !== undefined)
           this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
-        this.audit.record('denied', clientId, origin, `${action} ${channel}`);
+        this.audit.record('denied', clientId, origin, `${action} ${channel}`, attemptedOperation());
       },
       changed: ({ clientId, origin }, action, resource, type) =>
         this.audit.record(type ?? 'resource', clientId, origin, `${action} ${resource}`),

@@ -20,7 +20,7 @@ export async function reportOf(client: Client, parts: TraceParts): Promise<Json<
     messages.length === 0 ? "Polymq's trace has no messages." : "Polymq's trace, with problems first:",
   ];
   for (const { messageId, outcome, preview } of messages.slice(0, MESSAGES_MAX)) {
-    const { events, waiting = [] } = await journeyJson(messageId, client, parts.traces);
+    const { events, waiting = [] } = await journeyJson(messageId, client, parts);
     const heading = `${outcome.state} at ${outcome.resource}: ${preview?.text ?? '(body not kept)'}`;
     sections.push(`${oneLine(heading, Infinity)}\n${shorten(journeyTree(events, waiting))}`);
   }

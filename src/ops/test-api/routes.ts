@@ -34,7 +34,7 @@ export function addTestApi(
         reply.serializer(stringifyExactJson);
         next(null, payload);
       });
-      testRoutes(scope, testApi);
+      testRoutes(scope, clients, testApi);
       faultRoutes(scope, testApi.faults);
       if (tracing !== undefined) traceRoutes(scope, clients, testApi, tracing);
     },
@@ -42,25 +42,25 @@ export function addTestApi(
   );
 }
 
-function testRoutes(scope: Routes<'/api/v1/test'>, testApi: TestApi): void {
+function testRoutes(scope: Routes<'/api/v1/test'>, clients: ApiClients, testApi: TestApi): void {
   scope.post('/reset', async ({ body }) => (await testApi.reset(body)) ?? {});
   scope.get('/clock', async (): Promise<Json<'Clock'>> => testApi.now());
   scope.post('/clock', async ({ body }): Promise<Json<'Clock'>> => testApi.advance(body));
   scope.post(
     '/wait',
-    waiting((body, signal) => testApi.waitForMessage(body, signal)),
+    waiting(clients, (body, signal) => testApi.waitForMessage(body, signal)),
   );
   scope.post(
     '/expect-no-message',
-    waiting((body, signal) => testApi.expectNoMessage(body, signal)),
+    waiting(clients, (body, signal) => testApi.expectNoMessage(body, signal)),
   );
   scope.post(
     '/consumer',
-    waiting((body, signal) => testApi.waitForConsumer(body, signal)),
+    waiting(clients, (body, signal) => testApi.waitForConsumer(body, signal)),
   );
   scope.post(
     '/idle',
-    waiting((body, signal) => testApi.waitUntilIdle(body, signal)),
+    waiting(clients, (body, signal) => testApi.waitUntilIdle(body, signal)),
   );
 }
 
@@ -75,8 +75,9 @@ function traceRoutes(
   scope.get('/report', async (request) => reportOf(clients.clientOf(request), tracing));
 }
 
-/** The handler of a wait, which ends when its client goes away. */
+/** The handler of a wait, which ends when its client goes away or its token ends. */
 function waiting(
+  clients: ApiClients,
   wait: (body: unknown, signal: AbortSignal) => Promise<Json<'FoundMessage'> | Json<'Done'> | undefined>,
 ) {
   return async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
@@ -87,6 +88,11 @@ function waiting(
         'A wait takes no query parameters. Send its fields as a JSON body.',
       );
     const gone = new AbortController();
+    let refusal: BrokerError | undefined;
+    const forget = clients.watch(request, (ended) => {
+      refusal = ended;
+      gone.abort();
+    });
     try {
       return (
         (await whileConnected<unknown>(
@@ -96,9 +102,12 @@ function waiting(
         )) ?? {}
       );
     } catch (error) {
+      if (refusal !== undefined) throw refusal;
       if (!(error instanceof ExpectationFailed)) throw error;
       void reply.status(FAILURE_STATUS[error.kind]);
       return { error: error.kind, message: error.message, ...error.details };
+    } finally {
+      forget();
     }
   };
 }

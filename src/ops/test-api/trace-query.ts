@@ -36,7 +36,7 @@ export async function traceOf(
       'invalid-argument',
       'trace needs the id of a message or a word from it, as a string, or the conditions of a search.',
     );
-  const journey = typeof query === 'string' ? await journeyJson(query, client, parts.traces) : undefined;
+  const journey = typeof query === 'string' ? await journeyJson(query, client, parts) : undefined;
   if (journey !== undefined && journey.events.length > 0) return resultOf(journey);
   const { problems, channel, ...filter } = readBody(
     traceRequest,

@@ -36,10 +36,11 @@ export async function waitingInLogs(
     const ids = all.slice(-INSPECTED_MAX);
     doubt(all.slice(0, -INSPECTED_MAX), `only ${INSPECTED_MAX} messages of a log are examined at a time`);
     try {
-      for (const { similar, ...wait } of await readers.explain({ resource, ids, deliveries })) {
+      for (const { similar, named, ...wait } of await readers.explain({ resource, ids, deliveries })) {
         const hint =
           similar !== undefined && mayRead(similar) ? `; ${similar} has a similar name and a consumer` : '';
-        waiting.push({ resource, ...wait, sentence: wait.sentence + hint });
+        const sentence = named === undefined || client.sees('log', named.channel) ? wait.sentence : named.without;
+        waiting.push({ resource, ...wait, sentence: sentence + hint });
       }
     } catch (caught) {
       doubt(ids, BrokerError.from(caught).message);

@@ -1,9 +1,11 @@
 import { realTime, type Clock, type Timer } from '../../base/clock.ts';
 import { within } from '../../base/within.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
+import { AccessDenied } from '../../core/access/resource.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
+import { Revocations } from './revocations.ts';
 import { WATCH_LIMITS, type WatchAnswer, type WatchQuestion, type WatchRequest } from './types.ts';
 import type { Watches } from './watches.ts';
 
@@ -33,6 +35,9 @@ export class WatchStream {
   /** Undefined until `begin`. */
   #output: WatchOutput | undefined;
   #timer: Timer | undefined;
+  #revocations: Revocations | undefined;
+  #unwatchRules: (() => void) | undefined;
+  #haveRulesChanged = false;
   #isOver = false;
 
   constructor(watches: Watches, request: WatchRequest, client: Client) {
@@ -59,6 +64,9 @@ export class WatchStream {
   begin(output: WatchOutput, warnings: readonly string[]): void {
     this.#output = output;
     output.onDrain(() => this.#resume());
+    const { parts } = this.#watches;
+    this.#revocations = new Revocations(this.#request.pattern, this.#client, parts, warnings);
+    this.#unwatchRules = parts.gate.watch?.(() => (this.#haveRulesChanged = true));
     this.#write([{ watching: this.#request.pattern }, ...warnings.map((warning) => ({ warning }))]);
     this.#tick();
   }
@@ -73,15 +81,29 @@ export class WatchStream {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#timer?.cancel();
+    this.#unwatchRules?.();
     this.#resume();
     for (const node of this.#watches.nodes()) this.#endOn(node);
   }
 
-  /** Picks up new nodes, and sends a heartbeat. */
+  /** Picks up new nodes and changed rights, and sends a heartbeat. */
   #tick(): void {
+    if (this.#haveRulesChanged) void this.#checkRights();
     for (const node of this.#watches.nodes()) if (!this.#followed.has(node)) void this.#follow(node);
     if (!this.#isFull()) this.#output?.beat();
     this.#timer = this.#clock.after(WATCH_LIMITS.pollMs, () => this.#tick());
+  }
+
+  async #checkRights(): Promise<void> {
+    this.#haveRulesChanged = false;
+    try {
+      const warnings = (await this.#revocations?.check()) ?? [];
+      this.#write(warnings.map((warning) => ({ warning })));
+    } catch (caught) {
+      // Any other failure is an outage, during which each message is still checked.
+      if (caught instanceof AccessDenied) this.end(caught);
+      else this.#haveRulesChanged = true;
+    }
   }
 
   async #follow(node: string): Promise<void> {
@@ -118,7 +140,10 @@ export class WatchStream {
       next = number + 1;
       // The right may have been revoked while the message waited.
       const channel = message.channel as ChannelName;
-      if (this.#client.may({ kind: message.resourceKind, access: 'read', channel })) lines.push(message);
+      const requirement = { kind: message.resourceKind, access: 'read', channel } as const;
+      if (!this.#client.may(requirement)) continue;
+      this.#revocations?.noteShown(requirement);
+      lines.push(message);
     }
     if (answer.next > next) lines.push({ missed: answer.next - next });
     this.#write([...lines, ...answer.warnings.map((warning) => ({ warning }))]);

@@ -23,15 +23,25 @@ export const token = {
   set: (value: string): void => sessionStorage.setItem(TOKEN_KEY, value),
 };
 
+let renewal: Promise<unknown> = Promise.resolve();
+
+/** Runs a request that ends the console's own token and returns its successor. Requests that are refused meanwhile are repeated. */
+export function renewToken<T>(request: Promise<T>, tokenOf: (answer: T) => string): Promise<T> {
+  renewal = request.then((answer) => token.set(tokenOf(answer))).catch(() => undefined);
+  return request;
+}
+
 interface Request {
   readonly method?: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly body?: unknown;
   readonly signal?: AbortSignal;
 }
 
-async function call(path: string, { body, method, signal }: Request): Promise<Response> {
+async function call(path: string, request: Request): Promise<Response> {
+  const { body, method, signal } = request;
+  const sent = token.get();
   const headers = new Headers();
-  if (token.get() !== '') headers.set('authorization', `Bearer ${token.get()}`);
+  if (sent !== '') headers.set('authorization', `Bearer ${sent}`);
   if (body !== undefined) headers.set('content-type', 'application/json');
   const response = await fetch(`/api/v1/${path}`, {
     method: method ?? (body === undefined ? 'GET' : 'POST'),
@@ -42,6 +52,11 @@ async function call(path: string, { body, method, signal }: Request): Promise<Re
     throw new Error('The broker is not responding.', { cause });
   });
   if (response.ok) return response;
+  // The request that renews the token is a POST, and must not wait for itself.
+  if (response.status === 401 && body === undefined) {
+    await renewal;
+    if (![sent, ''].includes(token.get())) return call(path, request);
+  }
   const { message } = (await response.json().catch(() => ({}))) as { message?: string };
   throw new ApiError(response.status, message ?? `The broker returned HTTP ${response.status}.`);
 }

@@ -23,9 +23,9 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
   {
     title: 'Event',
     look: 'main',
-    show: ({ type, detail }) => (
+    show: ({ type, detail, operation }) => (
       <>
-        {TITLES[type]} <small>{detail}</small>
+        {TITLES[type]} <small>{operation === undefined ? detail : `${detail}, for ${operation}`}</small>
       </>
     ),
   },
@@ -35,6 +35,18 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
   { title: 'Time', show: ({ at }) => moment(at) },
   { title: 'Count', look: 'number', show: (entry) => count(entry.count) },
 ];
+
+function NoEntries({ isFiltered }: { readonly isFiltered: boolean }) {
+  return isFiltered ? (
+    <Empty icon="search" title="No matches">
+      <p>None of the entries that the broker still has in memory matches.</p>
+    </Empty>
+  ) : (
+    <Empty icon="shield" title="No entries">
+      <p>A broker records these events when it has users or access rules.</p>
+    </Empty>
+  );
+}
 
 export function AuditPage({ params: { type = '', search = '' } }: { readonly params: Pairs }) {
   const list = useApi<AuditList>(`audit${query({ type, search, max: ENTRIES_SHOWN })}`);
@@ -61,9 +73,7 @@ export function AuditPage({ params: { type = '', search = '' } }: { readonly par
                 <Alert>{plural(unreachableNodes, 'node')} did not answer, so the list is incomplete.</Alert>
               )}
               {entries.length === 0 ? (
-                <Empty icon="shield" title="No entries">
-                  <p>A broker records these events when it has users or access rules.</p>
-                </Empty>
+                <NoEntries isFiltered={type + search !== ''} />
               ) : (
                 <Table
                   label="Audit log"

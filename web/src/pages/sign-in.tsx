@@ -16,7 +16,8 @@ function signInWith(value: string): void {
 }
 
 export function SignIn() {
-  const { password = false, singleSignOn = false } = useApi<SignInMethods>('sign-in', METHODS_MS).data ?? {};
+  const methods = useApi<SignInMethods>('sign-in', METHODS_MS);
+  const { password = false, singleSignOn = false } = methods.data ?? {};
   const task = useTask();
   const [wasRefused] = useState(token.get() !== '');
   const [name, setName] = useState('');
@@ -26,13 +27,16 @@ export function SignIn() {
     if (isBackFromProvider()) task.run(async () => signInWith(await finishSignOn()));
   }, []);
   const nameInput = useRef<HTMLInputElement>(null);
+  const secretInput = useRef<HTMLInputElement>(null);
+  const isKnown = (methods.data ?? methods.error) !== undefined;
   useLayoutEffect(() => {
-    if (value === '') nameInput.current?.focus();
-  }, [password]);
+    if (value === '') (nameInput.current ?? secretInput.current)?.focus();
+  }, [isKnown, password]);
   const submit = (event: Event): void => {
     event.preventDefault();
     signInWith(name.trim() === '' || value.includes('~') ? value.trim() : `${name.trim()}~${value.trim()}`);
   };
+  if (!isKnown) return null;
   return (
     <main class="sign-in">
       <form class="card" onSubmit={submit}>
@@ -67,7 +71,7 @@ export function SignIn() {
               {...control}
               type="password"
               autocomplete={password ? 'current-password' : 'off'}
-              autofocus
+              ref={secretInput}
               required
               pattern="\s*[!-~]+\s*"
               value={value}

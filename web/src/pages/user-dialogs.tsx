@@ -1,13 +1,13 @@
 import { useState } from 'preact/hooks';
-import { api } from '../api/client.ts';
-import type { User, UserWithSecret } from '../api/gen/responses.ts';
+import { api, renewToken, token } from '../api/client.ts';
+import type { ChangedUser, User, UserWithSecret } from '../api/gen/responses.ts';
 import { CodeBlock } from '../ui/code.tsx';
 import { Dialog, FormDialog } from '../ui/dialog.tsx';
 import { Labelled, TextField } from '../ui/inputs.tsx';
 import { Alert } from '../ui/states.tsx';
 
 export const RIGHTS = [
-  ['read', 'Read', 'The channels to receive from, one on each line. * matches any text.'],
+  ['read', 'Read', "The channels to receive from, one on each line, with their protocol's prefix: sqs.orders, kafka.prices-* or amqp.default.jobs. A resource's page shows its channel."],
   ['write', 'Write', 'The channels to send to.'],
   ['manage', 'Manage', 'The channels to create, change and delete.'],
 ] as const;
@@ -36,6 +36,14 @@ function without(all: Rights, some: Rights): object {
   return { admin: all.admin && !some.admin, ...Object.fromEntries(lists) };
 }
 
+/** One for each line, or after a comma and a space. A name with a space stays whole, so that the broker can say how to write it. */
+function patternsIn(text: string): string[] {
+  return text
+    .split(/,?[ \t]*\n|,\s+|,$/)
+    .map((line) => line.trim())
+    .filter((line) => line !== '');
+}
+
 /** Adds a user, or changes the rights of one. */
 export function RightsDialog({ user, close, done }: Props<User | undefined>) {
   const [name, setName] = useState('');
@@ -45,16 +53,16 @@ export function RightsDialog({ user, close, done }: Props<User | undefined>) {
     Object.fromEntries(RIGHTS.map(([right]) => [right, user?.[right].join('\n')])),
   );
   const submit = async (): Promise<void> => {
-    const patterns = (right: string): string[] => texts[right]?.match(/\S+/g) ?? [];
+    const patterns = (right: string): string[] => patternsIn(texts[right] ?? '');
     const rights = { admin, read: patterns('read'), write: patterns('write'), manage: patterns('manage') };
     if (user === undefined)
       done(await api<UserWithSecret>('users', { body: { name: name.trim(), secret, ...rights } }));
     else {
-      await api(userPath(user), {
+      const { warnings = [], ...changed } = await api<ChangedUser>(userPath(user), {
         method: 'PATCH',
         body: { grant: without(rights, user), revoke: without(user, rights) },
       });
-      done();
+      done({ user: changed, warnings });
     }
   };
   return (
@@ -92,10 +100,11 @@ export function RightsDialog({ user, close, done }: Props<User | undefined>) {
 
 export function RotateDialog({ user, close, done }: Props) {
   const [overlap, setOverlap] = useState('3600');
-  const submit = async (): Promise<void> =>
-    done(
-      await api<UserWithSecret>(`${userPath(user)}/rotate`, { body: { overlapSeconds: Number(overlap) } }),
-    );
+  const submit = async (): Promise<void> => {
+    const rotation = api<UserWithSecret>(`${userPath(user)}/rotate`, { body: { overlapSeconds: Number(overlap) } });
+    const isOwn = token.get().startsWith(`${user.name}~`);
+    done(await (isOwn ? renewToken(rotation, ({ secret }) => secret?.token ?? '') : rotation));
+  };
   return (
     <FormDialog title={`New secret for ${user.name}`} button="Rotate secret" submit={submit} close={close}>
       <Labelled label="The old secret" help="Connections that use it are closed when it ends.">
@@ -126,7 +135,7 @@ export function RemoveDialog({ user, close, done }: Props) {
 }
 
 export function SecretDialog({
-  of: { user, secret },
+  of: { user, secret, warnings = [] },
   close,
 }: {
   readonly of: UserWithSecret;
@@ -137,6 +146,9 @@ export function SecretDialog({
     <Dialog title={`Credentials of ${user.name}`} isDrawer close={close}>
       <div class="dialog-body">
         <Alert>Save these now. They cannot be shown again.</Alert>
+        {warnings.map((text) => (
+<Alert key={text}>{text}</Alert>
+))}
         {Object.entries({ Password: secret.password, Token: secret.token, ...secret.clients }).map(
           ([label, text]) => (
             <section key={label}>

@@ -1,7 +1,8 @@
-import { useState } from 'preact/hooks';
+import { useContext, useState } from 'preact/hooks';
 import type { SecurityStatus, User, UserList, UserWithSecret } from '../api/gen/responses.ts';
 import type { Pairs } from '../api/types.ts';
 import { moment } from '../lib/format.ts';
+import { Session } from '../lib/session.ts';
 import { useApi } from '../lib/use-api.ts';
 import { SearchBox } from '../ui/inputs.tsx';
 import { Card, PageHeader } from '../ui/layout.tsx';
@@ -18,7 +19,7 @@ interface Action {
 }
 
 export function OpenPorts() {
-  const ports = useApi<SecurityStatus>('security', STATUS_MS).data?.openPorts ?? [];
+  const ports = useContext(Session)?.openPorts ?? [];
   if (ports.length === 0) return null;
   return (
     <Alert>
@@ -108,7 +109,7 @@ function Users({ params: { search = '', page } }: { readonly params: Pairs }) {
     list.refresh();
   };
   const offset = offsetOf(page);
-  const found = list.data?.users.filter(({ name }) => name.includes(search)) ?? [];
+  const found = list.data?.users.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase())) ?? [];
   return (
     <>
       <PageHeader title="Users" about="Each user that you add can log in on every port.">

@@ -1,5 +1,5 @@
 import { OpenGate } from '../../../core/access/gatekeeper.ts';
-import { journeyJson, searchJson } from '../../../ops/api/messages/trace.ts';
+import { journeyJson, searchJson, type TraceParts } from '../../../ops/api/messages/trace.ts';
 import { started } from '../../instance.ts';
 import type { SingleNodeRoot } from '../../single-node-root.ts';
 import { oneLine } from '../../../base/terminal-text.ts';
@@ -30,24 +30,21 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
   const { traces } = root;
   const gate = new OpenGate(root.broker);
   const client = gate.clientOf('', NO_HOST);
+  const source: TraceParts = {
+    gate,
+    traces,
+    resources: { open: () => root.openResources() },
+    clock: { now: () => started(root.testApi).now().now },
+  };
   const search = (onlyProblems: boolean): Promise<Json<'Trace'>> =>
-    searchJson(
-      { filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined },
-      client,
-      {
-        gate,
-        traces,
-        resources: { open: () => root.openResources() },
-        clock: { now: () => started(root.testApi).now().now },
-      },
-    );
+    searchJson({ filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined }, client, source);
   const { messages = [], truncated, warnings = [] } = await search(true);
   const shown = likeliestCauses(messages);
   const parts = [
     shown.length === 0 ? unconsumed(await search(false)) : '\npolymq: These messages had problems:\n',
   ];
   for (const { messageId, preview } of shown) {
-    const { events, waiting = [] } = await journeyJson(messageId, client, traces);
+    const { events, waiting = [] } = await journeyJson(messageId, client, source);
     parts.push(
       `${oneLine(preview?.text ?? '(body not kept)', PREVIEW_LENGTH)}\n`,
       shorten(journeyTree(events, waiting)),

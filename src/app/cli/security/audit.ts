@@ -9,7 +9,7 @@ export function auditCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('audit'), terminal)
     .description('show the latest logins, refusals and changes, newest first')
     .addOption(new Option('--type <type>', 'only entries of this type').choices(AUDIT_TYPES))
-    .option('--search <text>', 'text in the user, the protocol, the address or the detail')
+    .option('--search <text>', 'text in the user, the protocol, the address, the detail or the operation, in any case')
     .option('--max <count>', 'the number of entries, up to 1000', '100')
     .option('--json', 'print one JSON object per line')
     .action(async ({ type, search, max, json }: Record<string, string | undefined>) => {
@@ -23,12 +23,16 @@ export function auditCommand(program: Command, terminal: Terminal): void {
         for (const entry of entries) terminal.out(`${JSON.stringify(entry)}\n`);
         return;
       }
+      const rows = entries.map(({ detail, operation, ...entry }) => ({
+        ...entry,
+        detail: operation === undefined ? detail : `${detail}, for ${operation}`,
+      }));
       const columns = (['type', 'user', 'protocol', 'address', 'count', 'detail'] as const).map((field) => ({
         heading: field.toUpperCase(),
-        value: (entry: (typeof entries)[number]) => String(entry[field]) || '-',
+        value: (row: (typeof rows)[number]) => String(row[field]) || '-',
       }));
       terminal.out(
-        table(entries, [{ heading: 'TIME', value: ({ at }) => new Date(at).toISOString() }, ...columns]),
+        table(rows, [{ heading: 'TIME', value: ({ at }) => new Date(at).toISOString() }, ...columns]),
       );
     });
 }

@@ -138,7 +138,11 @@ class MissedBindings implements MissedRoutes {
     const named = compared
       .sort((a, b) => a.miss.distance - b.miss.distance)
       .slice(0, NAMED_MAX)
-      .map(({ binding, miss }) => ({ target: targetOf(binding), reason: this.#reason(binding, miss) }));
+      .map(({ binding, miss }) => ({
+        ...(binding.source !== this.#passed[0]?.exchange.name && {
+          source: channelOf(this.#mapping, this.#vhost, binding.source),
+        }),
+        target: targetOf(binding), reason: this.#reason(binding, miss) }));
     const rest = count - named.length;
     if (rest === 0 || isTarget !== undefined) return named;
     return [...named, { reason: `${rest} more ${rest === 1 ? 'binding' : 'bindings'} did not match` }];

@@ -13,6 +13,7 @@ import {
   type ResourceRouting,
 } from '../../kit/resources/resources.ts';
 import { isListed } from '../shared/access/ownership.ts';
+import { hideUnlisted } from '../shared/access/trace-mentions.ts';
 import type { AwsConfig } from '../config/config.ts';
 import { queueKeyOfArn } from '../shared/names.ts';
 import { configFor, configOfKey, namespaceOf } from '../shared/namespaces.ts';
@@ -62,10 +63,18 @@ export function eventResources(registry: RegistryView, config: AwsConfig): Conne
   const destinations = registryCollection<DestinationRecord>(registry, DESTINATION_KIND, (key, record) =>
     destination(config, key, record),
   );
+  const hiddenInTrace = hideUnlisted(BUS_PREFIX, function* rulesOf(channel) {
+    for (const { key, value } of registry.scan<RuleRecord>(RULE_KIND, '')) {
+      const { bus: busKey, name } = partsOfRuleKey(key);
+      if (busChannel(busKey) !== channel) continue;
+      const names = [`rule ${name}`, ...value.targets.map(({ Arn }) => Arn)];
+      yield { owned: ownedRule(config, key, value), names };
+    }
+  });
   return {
     collections: [
       { kind: 'eventbridge-bus', description: EVENT_BUS, ...buses },
-      { kind: 'eventbridge-rule', description: EVENT_RULE, hasSchedules: true, ...rules },
+      { kind: 'eventbridge-rule', description: EVENT_RULE, hasSchedules: true, hiddenInTrace, ...rules },
       { kind: 'eventbridge-archive', description: EVENT_ARCHIVE, ...archives },
       { kind: 'eventbridge-destination', description: API_DESTINATION, ...destinations },
     ],

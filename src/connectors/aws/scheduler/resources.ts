@@ -22,11 +22,14 @@ import { SCHEDULE, SCHEDULE_GROUP } from './declared/kinds.ts';
 import {
   DEFAULT_GROUP,
   groupArn,
+  GROUP_PREFIX,
   groupChannel,
   groupOfChannel,
   partsOfScheduleKey,
   scheduleArn,
+  scheduleKey,
 } from '../event-model/scheduler/names.ts';
+import { hideUnlisted } from '../shared/access/trace-mentions.ts';
 import { ownedSchedule, scheduleRunAs } from '../event-model/scheduler/owners.ts';
 import {
   findGroup,
@@ -60,9 +63,17 @@ export function schedulerCollections(
     const entry = findGroup(registry, key);
     return entry && group(config, key, entry.value);
   };
+  const hiddenInTrace = hideUnlisted(GROUP_PREFIX, function* schedulesOf(channel) {
+    const prefix = scheduleKey(groupOfChannel(channel), '');
+    for (const { key, value } of registry.scan<ScheduleRecord>(SCHEDULE_KIND, prefix)) {
+      if (!key.startsWith(prefix)) return;
+      const names = [`schedule ${key.slice(prefix.length)}`, value.settings.Target.Arn];
+      yield { owned: ownedSchedule(config, key, value), names };
+    }
+  });
   return [
     { kind: 'scheduler-group', description: SCHEDULE_GROUP, ...groups, get },
-    { kind: 'scheduler-schedule', description: SCHEDULE, hasSchedules: true, ...schedules },
+    { kind: 'scheduler-schedule', description: SCHEDULE, hasSchedules: true, hiddenInTrace, ...schedules },
   ];
 }
 

@@ -13,6 +13,7 @@ import { storedGroupIds } from '../groups/stored-groups.ts';
 import type { Shared } from '../shared.ts';
 import { groupChannelOf, requireRight } from '../session/rights.ts';
 import { channelOf } from '../topics/names.ts';
+import { hiddenGroups } from '../tracing/group-names.ts';
 import { findTopic } from '../topics/topics.ts';
 import { readGroupStats, shareGroupsIn, withShareOffsets, isStored, type GroupStats } from './group-stats.ts';
 import { brokerErrorOf } from './errors.ts';
@@ -30,6 +31,7 @@ export function groupCollection(registry: RegistryView): ResourceCollection {
   return {
     kind: KIND,
     description: { protocolName: 'Apache Kafka', type: TYPE, role: 'reader', linksTo: [SOURCE], fields: [] },
+    hiddenInTrace: hiddenGroups,
     ...reading(
       registry,
       () => storedGroupIds(registry),

@@ -10,7 +10,8 @@ import { committedOffset } from '../groups/offsets.ts';
 import { channelOf, topicOfChannel } from '../topics/names.ts';
 import { findTopic, type Topic } from '../topics/topics.ts';
 import type { GroupStarts } from './group-starts.ts';
-import { groupNameOf } from './record-events.ts';
+import { transactionChannelOf } from '../session/rights.ts';
+import { groupNameOf } from './group-names.ts';
 import { RecordPlaces, type RecordPlace } from './record-places.ts';
 import { pageAt, recordsOf, visibleBatchesOf } from './traced-records.ts';
 import { producersOf } from '../transactions/markers.ts';
@@ -278,9 +279,11 @@ function reasonsOf(
   );
   const isDone = others.length < positions.length;
   if (offset >= stable && !isDone) {
-    const id = transaction === undefined ? '' : ` '${transaction}'`;
-    const sentence = `the open transaction${id} that began at offset ${stable} holds it back from read_committed consumers`;
-    return [{ code: 'open-transaction', sentence, isStuck: false }];
+    const fact = `that began at offset ${stable} holds it back from read_committed consumers`;
+    const unnamed = { code: 'open-transaction', sentence: `the open transaction ${fact}`, isStuck: false } as const;
+    if (transaction === undefined) return [unnamed];
+    const named = { channel: transactionChannelOf(transaction), without: unnamed.sentence };
+    return [{ ...unnamed, sentence: `the open transaction '${transaction}' ${fact}`, named }];
   }
   const failing = others.flatMap((position) => failureOf(place, position, fetches) ?? []);
   if (failing.length > 0) return failing.slice(0, GROUPS_NAMED_MAX);

@@ -7,6 +7,7 @@ import { newEvent, type EventDetails, type PlainEventKind } from '../../../core/
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import { channelOf, topicOfChannel } from '../topics/names.ts';
 import type { EndReason, TransactionEnd } from '../transactions/transaction.ts';
+import { groupNameOf } from './group-names.ts';
 import { pageAt, recordsOf, visibleBatchesOf, type TracedRecord } from './traced-records.ts';
 import { firstIndexWhere } from '../../../base/binary-search.ts';
 
@@ -44,10 +45,6 @@ const ABORTS: Readonly<Record<EndReason, string>> = {
   orphaned: 'its transaction was aborted, because some of its records arrived after it had ended',
   reset: 'its transaction was aborted by a reset',
 };
-
-export function groupNameOf(groupId: string): string {
-  return `group ${groupId}`;
-}
 
 /** Reports what happens to records, because the core does not look inside batches. Call it only while events are observed. */
 export class RecordEvents {

@@ -1,6 +1,7 @@
 // The events of a share group's windows, in Kafka's words.
 import type { WindowEvent } from '../../../core/window-types.ts';
-import { groupNameOf, resourceOf, type Step } from './record-events.ts';
+import { groupNameOf } from './group-names.ts';
+import { resourceOf, type Step } from './record-events.ts';
 
 const CAUSES = {
   rejected: 'a member rejected it',

@@ -3,6 +3,7 @@ import type { Authority } from '../../../core/access/authority.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { Access, ResourceKind } from '../../../core/access/resource.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
+import { checkAs } from './attempted.ts';
 
 /** With `any`, each of the three rights is enough. */
 export type Right = Access | 'any';
@@ -100,7 +101,7 @@ export function authorize<Call>(
   call: Call,
 ): (() => void) | undefined {
   if (!client.isChecked) return undefined;
-  const needed = requireNeeds(client, needs, call);
+  const needed = checkAs(operation, () => requireNeeds(client, needs, call));
   if (audit !== 'change' && audit !== 'read') return undefined;
   const text = detail ? detail(call) : [...new Set(needed.map(({ channel }) => channel))].join(' ');
   if (text === undefined) return undefined;

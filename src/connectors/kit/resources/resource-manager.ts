@@ -41,6 +41,11 @@ export function labelOf({ type, name }: Resource): string {
   return `${type} '${name}'`;
 }
 
+/** The protocols' own operations are audited by channel name, so one search must find both. */
+function auditedName({ id, channel }: Resource): string {
+  return id === channel ? id : `${id} (${channel})`;
+}
+
 /** Follows the advice to delete a resource that holds messages. */
 export const DELETION_WARNING = 'Deleting it also deletes its messages, so consume or move them first.';
 
@@ -198,8 +203,9 @@ export class ResourceManager {
       const definition = readDefinition(kind, operations, given);
       await operations.create(forSteps(actor), definition);
       const id = operations.idOf(definition) ?? '';
-      actor.client.noteChange(`create ${kind}`, id);
-      return this.get(BROKER_ITSELF, { kind, id });
+      const created = this.get(BROKER_ITSELF, { kind, id });
+      actor.client.noteChange(`create ${kind}`, auditedName(created));
+      return created;
     });
   }
 
@@ -221,16 +227,17 @@ export class ResourceManager {
         given[field] = current[field];
       }
       await operations.update(forSteps(actor), key.id, readDefinition(key.kind, operations, given));
-      actor.client.noteChange(`update ${key.kind}`, key.id);
+      actor.client.noteChange(`update ${key.kind}`, auditedName(resource));
       return this.get(BROKER_ITSELF, key);
     });
   }
 
   async delete(actor: Actor, key: ResourceKey, ifEmpty = false): Promise<void> {
-    await this.#change(key.kind, (operations) =>
-      operations.delete(forSteps(actor), this.get(actor.client, key), ifEmpty),
-    );
-    actor.client.noteChange(`delete ${key.kind}`, key.id);
+    await this.#change(key.kind, async (operations) => {
+      const resource = this.get(actor.client, key);
+      await operations.delete(forSteps(actor), resource, ifEmpty);
+      actor.client.noteChange(`delete ${key.kind}`, auditedName(resource));
+    });
   }
 
   /** Deletes the stored messages of a topic, and returns their number. */
@@ -238,7 +245,7 @@ export class ResourceManager {
     return this.#change(resource.kind, async (operations) => {
       if (operations.purge === undefined) throw notPurgeable(resource);
       const count = await operations.purge(forSteps(actor), resource);
-      actor.client.noteChange(`purge ${resource.kind}`, resource.id);
+      actor.client.noteChange(`purge ${resource.kind}`, auditedName(resource));
       return count;
     });
   }

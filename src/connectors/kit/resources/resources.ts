@@ -16,6 +16,7 @@ import { nameOfKey } from '../access/namespaces.ts';
 import type { KindDescription } from './resource-kinds.ts';
 import type { PatternCompiler, RouteEndpoint } from './route-endpoints.ts';
 import type { AddressReader } from './addresses.ts';
+import type { HiddenInTrace } from './trace-mentions.ts';
 import type { MigrationSteps } from '../migration.ts';
 
 /** How many registry entries `each` reads at a time. */
@@ -69,6 +70,8 @@ export interface ResourceCollection {
   readonly preview?: Preview | undefined;
   /** The resources that their clients know by this name. Absent: at most the one whose channel is its prefix and the name. */
   readonly named?: (name: string) => Iterable<Resource>;
+  /** Of a kind that traces name in the events of another resource, as they name a topic's consumer groups. */
+  readonly hiddenInTrace?: HiddenInTrace;
   /** Whether its resources can have a `plan`. */
   readonly hasSchedules?: boolean;
   /** Whether `publish` reads `delayMs`. */

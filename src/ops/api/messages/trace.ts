@@ -7,11 +7,10 @@ import { CHANNEL_NAME_BYTES_MAX, channelNameProblem, type ChannelName } from '..
 import { BrokerError } from '../../../core/errors.ts';
 import { sampleRate } from '../../config/trace.ts';
 import { waitingInLogs } from '../../trace/log-waits.ts';
-import { withoutMoveLinks } from '../../trace/moves.ts';
 import { withRouteWaits } from '../../trace/route-waits.ts';
 import { TraceSearch, type SearchRequest } from '../../trace/search/find.ts';
 import { hasConditions } from '../../trace/search/matches.ts';
-import type { Place } from '../../trace/search/question.ts';
+import { TraceSight } from '../../trace/sight.ts';
 import type { TraceRule } from '../../trace/selection.ts';
 import { splitBySend, waitsBySend } from '../../trace/shared-ids.ts';
 import type { TracedEvent } from '../../trace/store.ts';
@@ -89,7 +88,7 @@ export function traceRoutes(app: Routes, clients: ApiClients, parts: TraceParts)
       return searchJson(wanted, client, parts).finally(() => searches--);
     }
     if (isSearch) throw new BrokerError('invalid-argument', 'A search takes neither messageId nor after.');
-    if (messageId !== undefined && channel === undefined) return journeyJson(messageId, client, traces);
+    if (messageId !== undefined && channel === undefined) return journeyJson(messageId, client, parts);
     if (channel === undefined || messageId !== undefined)
       throw new BrokerError(
         'invalid-argument',
@@ -97,24 +96,24 @@ export function traceRoutes(app: Routes, clients: ApiClients, parts: TraceParts)
       );
     const address = await addressOf(channel, client, parts.resources);
     const matches = addressMatcher(address);
+    const sight = new TraceSight(client, await parts.resources?.open());
     // An event that is found by a name which the client may not see would give that name away.
     const isOpenlyAt = ({ resource, target, suggestion }: TracedEvent): boolean =>
       matches(resource) ||
-      [target, suggestion].some(
-        (name) => name !== undefined && (client.sees('queue', name) || client.sees('log', name)),
-      );
+      [target, suggestion].some((name) => name !== undefined && sight.sees(name));
     const { next, ...trace } = await traces.recent({
       channel: address.channel,
       max,
       after: cursorOf(after),
       accepts: (event) =>
         isInFilter(event, address) &&
-        mayRead(client, event) &&
+        sight.mayRead(event) &&
         isOpenlyAt(event) &&
-        !isHiddenRoute(event, client),
+        !sight.isLeftOut(event),
     });
     const cursor = Buffer.from(JSON.stringify(next)).toString('base64url');
-    const json = traceJson(trace, client, traces.tracer.rule);
+    const events = trace.events.map((event) => sight.redacted(event));
+    const json = traceJson({ ...trace, events }, client, traces.tracer.rule);
     return withWarnings({ ...json, next: cursor }, [...(json.warnings ?? []), ...partWarnings(address)]);
   });
 
@@ -133,16 +132,21 @@ export function traceRoutes(app: Routes, clients: ApiClients, parts: TraceParts)
 
 async function allWaitingOf(
   events: readonly TracedEvent[],
-  client: Client,
+  sight: TraceSight,
   { tracer, waitingRoutes }: Traces,
 ): Promise<Json<'Waiting'>[]> {
-  const waiting = [...(await waitingOf(events, client)), ...(await waitingInLogs(events, client, tracer))];
+  const { client } = sight;
+  const waiting = [
+    ...sight.waitsInQueues(await waitingOf(events, client)),
+    ...sight.waitsInLogs(await waitingInLogs(events, client, tracer)),
+  ];
   return withRouteWaits(waiting, events, await waitingRoutes(), client);
 }
 
-export async function journeyJson(messageId: string, client: Client, traces: Traces): Promise<Json<'Trace'>> {
+export async function journeyJson(messageId: string, client: Client, { traces, resources }: TraceParts): Promise<Json<'Trace'>> {
+  const sight = new TraceSight(client, await resources?.open());
   const trace = await traces.journey(messageId);
-  const sends = splitBySend(trace.events).map((send) => readableInJourney(send, client));
+  const sends = splitBySend(trace.events).map((send) => sight.journey(send));
   const shown = sends.filter((send) => send.length > 0);
   // Only what the client sees is numbered, so that the numbers say nothing of hidden messages.
   const numbered = <T>(lists: readonly (readonly T[])[]): T[] =>
@@ -150,7 +154,7 @@ export async function journeyJson(messageId: string, client: Client, traces: Tra
       list.map((one) => (lists.length > 1 ? { ...one, instance: index + 1 } : one)),
     );
   const events = numbered(shown).sort((a, b) => (shown.length > 1 ? a.at - b.at : 0));
-  const waiting = numbered(waitsBySend(shown, await allWaitingOf(events, client, traces)));
+  const waiting = numbered(waitsBySend(shown, await allWaitingOf(events, sight, traces)));
   return {
     ...traceJson({ ...trace, events }, client, traces.tracer.rule),
     ...(waiting.length > 0 && { waiting }),
@@ -164,11 +168,12 @@ export async function searchJson(
 ): Promise<Json<'Trace'>> {
   const address = given.channel === undefined ? undefined : await addressOf(given.channel, client, resources);
   const wanted = { ...given, channel: address?.channel };
+  const sight = new TraceSight(client, await resources?.open());
   const search = new TraceSearch(traces, wanted, {
-    mayRead: gate.enabled ? (place) => mayRead(client, place) : undefined,
+    mayRead: gate.enabled ? (place) => sight.mayRead(place) : undefined,
     clientId: gate.enabled ? client.principal : undefined,
-    visibleOf: (journey) => readableInJourney(journey, client),
-    waitingOf: (events) => allWaitingOf(events, client, traces),
+    visibleOf: (journey) => sight.journey(journey),
+    waitingOf: (events) => allWaitingOf(events, sight, traces),
   });
   const { found: all, truncated } = await search.run();
   const found = all.filter(({ events }) => events.some((event) => isInFilter(event, address)));
@@ -239,32 +244,6 @@ function cursorOf(text: string | undefined): TraceCursor | undefined {
   const read = v.safeParse(cursorShape, tryParseJson(Buffer.from(text, 'base64url').toString()));
   if (read.success) return read.output;
   throw new BrokerError('invalid-argument', "after: must be the 'next' of an earlier response");
-}
-
-/** A reason can quote a message, so events need the right to read its resource. */
-function mayRead(client: Client, { resource, resourceKind = 'queue', owner }: Place): boolean {
-  return client.may({ kind: resourceKind, access: 'read', channel: resource, owner });
-}
-
-/** A publisher also sees what happened to its own message at the resource that it published to. */
-function readableInJourney(events: readonly TracedEvent[], client: Client): readonly TracedEvent[] {
-  const placeOf = ({ resource, messageId }: TracedEvent): string => `${resource} ${messageId}`;
-  const isOwn = ({ event, client: publisher, resource, resourceKind = 'queue' }: TracedEvent): boolean =>
-    event === 'published' && publisher === client.clientId && client.sees(resourceKind, resource);
-  const own = new Set(events.filter(isOwn).map(placeOf));
-  return withoutMoveLinks(events).filter(
-    (event) => (mayRead(client, event) || own.has(placeOf(event))) && !isHiddenRoute(event, client),
-  );
-}
-
-/** The reason of a missed route quotes that route, which is shown only to those who see both of its ends. */
-function isHiddenRoute({ isMissedRoute, target }: TracedEvent, client: Client): boolean {
-  return (
-    isMissedRoute === true &&
-    target !== undefined &&
-    !client.sees('queue', target) &&
-    !client.sees('log', target)
-  );
 }
 
 function traceJson(trace: Trace, client: Client, rule: TraceRule): Json<'Trace'> {

@@ -45,6 +45,12 @@ export class ApiClients {
     this.#clients.set(request, gate.clientOf(clientId, origin));
   }
 
+  /** False if authentication is off, or the connection has a client certificate. */
+  needsToken({ raw }: FastifyRequest): boolean {
+    const { identity, tls } = this.#access;
+    return identity.required && peerNameOf(raw.socket, tls) === undefined;
+  }
+
   /** The broker as the sender of a request may use it. */
   brokerOf(request: FastifyRequest): Broker {
     return this.clientOf(request).broker;

@@ -42,9 +42,14 @@ export const UserWithSecret = object({
   warnings: v.optional(
     list(
       text(),
-      "One for each delivery that a new user's name already owns, and one if Kafka ACLs apply to it.",
+      "One for each delivery that a new user's name already owns, one if Kafka ACLs apply to it, and one for each right that probably misses its resource.",
     ),
   ),
+});
+
+export const ChangedUser = object({
+  ...User.entries,
+  warnings: v.optional(list(text(), 'One for each granted right that probably misses its resource.')),
 });
 
 export const UserDeliveries = object({
@@ -64,6 +69,7 @@ export const AuditEntry = object({
   protocol: text('Empty, like `address`, for work that the broker does later on behalf of the user.'),
   address: text(),
   detail: text(),
+  operation: v.optional(text('Of a refusal: the request that needed the right, if that is known.')),
   count: integer('How often it happened in the minute from `at`.'),
   node: v.optional(text()),
 });
@@ -72,6 +78,7 @@ export const AuditList = object({ entries: list(AuditEntry, 'Newest first.'), un
 
 export const SecurityStatus = object({
   user: text("The caller's name."),
+  isAdministrator: boolean('Whether the caller has every right.'),
   hasUsers: boolean('Whether users are declared, so that more can be added.'),
   openPorts: list(
     object({ listener: text(), port: integer() }),
@@ -79,7 +86,9 @@ export const SecurityStatus = object({
   ),
 });
 
-export const SignInMethods = object({ password: boolean(), singleSignOn: boolean() });
+export const SignInMethods = object({
+  isRequired: boolean('Whether a request on this connection needs a token.'),
+  password: boolean(), singleSignOn: boolean() });
 
 export const SignInStart = object({
   url: text("The provider's page."),

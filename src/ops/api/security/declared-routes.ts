@@ -6,6 +6,7 @@ import type {
   RouteShorthandOptions,
 } from 'fastify';
 import { unescape } from 'node:querystring';
+import { attemptAs } from '../../../connectors/kit/access/attempted.ts';
 import { authorize, type Declaration } from '../../../connectors/kit/access/declarations.ts';
 import type { ApiClients } from '../requests/clients.ts';
 import { ADMIN_RIGHTS, type AdminCall } from './rights.ts';
@@ -44,19 +45,22 @@ export function enforceDeclarations(app: FastifyInstance, clients: ApiClients, h
     const rights = table[`${method} ${url}`];
     if (rights === undefined) throw new Error(`The route ${method} ${url} is missing in ADMIN_RIGHTS`);
     const hasCheck = typeof rights.needs === 'function';
-    if (!hasRules || (!hasCheck && rights.audit === 'none')) return;
-    route.handler = async (request, reply) => {
+    const isDelegated = typeof rights.needs !== 'function' && rights.needs.isDelegated === true;
+    if (!hasRules || (!hasCheck && !isDelegated && rights.audit === 'none')) return;
+    route.handler = (request, reply) => {
       const client = clients.clientOf(request);
-      if (hasCheck && NEEDS_CATALOG.test(url)) await client.broker.refresh([]);
       const path = unescape(request.url.replace(/\?.*/, ''));
       const detail = (): string | undefined => {
         const more = rights.detail === undefined ? '' : rights.detail(request);
         return more === undefined ? undefined : `${path} ${more}`.trimEnd();
       };
-      const audit = authorize(client, method, { ...rights, detail }, request);
-      const answer = await handler.call(app, request, reply);
-      audit?.();
-      return answer;
+      return attemptAs(`${method} ${path}`, async () => {
+        if (hasCheck && NEEDS_CATALOG.test(url)) await client.broker.refresh([]);
+        const audit = authorize(client, method, { ...rights, detail }, request);
+        const answer = await handler.call(app, request, reply);
+        audit?.();
+        return answer;
+      });
     };
   });
 }

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { oneOf, structure, textLike } from '../../../input/schemas/shapes.ts';
+import { isAdministrator } from '../../../connectors/kit/access/administrator.ts';
 import type { ImportedUserList } from '../../../connectors/kit/access/identity.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -57,6 +58,7 @@ export function securityRoutes(app: Routes, clients: ApiClients, source: Securit
 
   app.get('/api/v1/security', (request): Json<'SecurityStatus'> => ({
     user: clients.clientOf(request).clientId,
+    isAdministrator: isAdministrator(clients.clientOf(request)),
     hasUsers: users !== undefined,
     openPorts: source.openPorts(),
   }));
@@ -65,7 +67,8 @@ export function securityRoutes(app: Routes, clients: ApiClients, source: Securit
     return audit.list(readBody(auditQuery, request.query));
   });
 
-  app.get('/api/v1/sign-in', PUBLIC, (): Json<'SignInMethods'> => ({
+  app.get('/api/v1/sign-in', PUBLIC, (request): Json<'SignInMethods'> => ({
+    isRequired: clients.needsToken(request),
     password: users !== undefined,
     singleSignOn,
   }));

@@ -7,6 +7,8 @@ import { ACCESSES } from '../../../core/access/resource.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { RIGHTS_FIELDS, userName, userRights, type Rights } from '../../config/users.ts';
 import { formatRights } from '../../security/change-audit.ts';
+import { rightWarnings } from '../../security/users/right-warnings.ts';
+import type { ResourceSource } from '../resources/resources.ts';
 import { UserStore } from '../../security/users/store.ts';
 import type { IssuedSecret } from '../../security/users/verifier.ts';
 import type { ApiClients } from '../requests/clients.ts';
@@ -25,11 +27,16 @@ export const rightsChange = structure({
 });
 export const rotation = structure({ overlapSeconds: v.optional(whole(0, OVERLAP_SECONDS_MAX), 3600) });
 
+interface UserParts {
+  readonly clock: Clock;
+  readonly resources: Pick<ResourceSource, 'open'> | undefined;
+}
+
 interface Named {
   Params: { name: string };
 }
 
-export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySource, clock: Clock): void {
+export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySource, { clock, resources }: UserParts): void {
   const { users, audit } = source.security;
   const open = async (): Promise<UserStore> => {
     await source.broker.refresh([]);
@@ -40,6 +47,8 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
       'This broker declares no users. Start it with the configuration that `polymq secure` writes, or declare an administrator in AUTHENTICATION_USERS. Until then, manage any SCRAM users with the admin client that created them.',
     );
   };
+  const warningsOf = async (rights: Rights): Promise<readonly string[]> =>
+    resources === undefined ? [] : rightWarnings(rights, await resources.open());
   const record = (request: FastifyRequest, what: string): void =>
     audit.record('user', clients.clientOf(request).clientId, originOfSocket(request.raw.socket, 'api'), what);
   const show = (request: FastifyRequest, issued: IssuedSecret, user: Json<'User'>): Json<'UserSecret'> => {
@@ -58,10 +67,12 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
     const { name, secret, ...rights } = readBody(newUser, request.body);
     source.checkRights(rights, name);
     const owned = await source.deliveriesOf(name);
+    const misses = await warningsOf(rights);
     const issued = await store.add(name, rights, secret, owned);
     const warnings = (owned.length === 0 ? [] : await source.deliveriesOf(name)).map((one) =>
       ownershipWarning(name, one),
     );
+    warnings.push(...misses);
     record(request, `add ${name}${describeRights('+', rights)}`);
     const { acls = 0, wildcardAcls = 0 } = store.describe(name);
     if (acls + wildcardAcls > 0)
@@ -75,14 +86,15 @@ export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySou
     } satisfies Json<'UserWithSecret'>);
   });
 
-  app.patch<Named>('/api/v1/users/:name', async (request): Promise<Json<'User'>> => {
+  app.patch<Named>('/api/v1/users/:name', async (request): Promise<Json<'ChangedUser'>> => {
     const store = await open();
     const { name } = request.params;
     const { grant, revoke } = readBody(rightsChange, request.body);
     source.checkRights(grant, name);
+    const warnings = await warningsOf(grant);
     await store.changeRights(name, (rights) => changedRights(rights, grant, revoke));
     record(request, `change ${name}${describeRights('+', grant)}${describeRights('-', revoke)}`);
-    return store.describe(name);
+    return { ...store.describe(name), ...(warnings.length > 0 && { warnings }) };
   });
 
   app.post<Named>('/api/v1/users/:name/rotate', async (request): Promise<Json<'UserWithSecret'>> => {
