@@ -65,16 +65,18 @@ export function Sidebar({
         {Object.entries(GROUPS).map(([group, links]) => (
           <div key={group}>
             {group !== '' && <p>{group}</p>}
-            {links.filter(([page]) => mayAdminister || !ADMINISTRATORS_PAGES.includes(page)).map(([page, title, icon]) => (
-              <a
-                key={page}
-                href={linkTo(page)}
-                aria-current={page === current ? 'page' : undefined}
-                onClick={() => setOpen(false)}
-              >
-                <Icon name={icon} /> {title}
-              </a>
-            ))}
+            {links
+              .filter(([page]) => mayAdminister || !ADMINISTRATORS_PAGES.includes(page))
+              .map(([page, title, icon]) => (
+                <a
+                  key={page}
+                  href={linkTo(page)}
+                  aria-current={page === current ? 'page' : undefined}
+                  onClick={() => setOpen(false)}
+                >
+                  <Icon name={icon} /> {title}
+                </a>
+              ))}
           </div>
         ))}
         <div class="sidebar-end">

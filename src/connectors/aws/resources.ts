@@ -136,7 +136,12 @@ export function awsResources(
       ...events.collections,
       { kind: 'sqs-queue', description: SQS_QUEUE, format: SQS_FORMAT, ...queues },
       { kind: 'sns-topic', description: SNS_TOPIC, ...topics },
-      { kind: 'sns-subscription', description: SNS_SUBSCRIPTION, hiddenInTrace: hiddenSubscriptions(registry), ...subscriptions },
+      {
+        kind: 'sns-subscription',
+        description: SNS_SUBSCRIPTION,
+        hiddenInTrace: hiddenSubscriptions(registry),
+        ...subscriptions,
+      },
       ...schedulerCollections(registry, config),
     ],
     decoders: AWS_DECODERS,

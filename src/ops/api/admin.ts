@@ -232,7 +232,11 @@ function addStreams(
   return streams;
 }
 
-function addSecurity(app: Routes, clients: ApiClients, { access, clock, metrics, resources }: AdminOptions): void {
+function addSecurity(
+  app: Routes,
+  clients: ApiClients,
+  { access, clock, metrics, resources }: AdminOptions,
+): void {
   if (access === undefined) return;
   securityRoutes(app, clients, access);
   userRoutes(app, clients, access, { clock, resources });

@@ -137,10 +137,13 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
         hiddenInTrace: (client) => {
           const isHidden = (name: string): boolean => {
             const record = lookup.broker.registry.get<RouteRecord>(ROUTE_KIND, name)?.value;
-            return record === undefined ? !isAdministrator(client) : !isVisible(resourceOf(name, record), client);
+            return record === undefined
+              ? !isAdministrator(client)
+              : !isVisible(resourceOf(name, record), client);
           };
           const known = new Map<string, boolean>();
-          return (mention) => routesNamedIn(mention).some((name) => known.getOrInsertComputed(name, isHidden));
+          return (mention) =>
+            routesNamedIn(mention).some((name) => known.getOrInsertComputed(name, isHidden));
         },
         linkedTo: (_relation, end) => routesAt(lookup, end).map(({ key, value }) => resourceOf(key, value)),
         operations: operationsOf(lookup, host),

@@ -39,7 +39,8 @@ export async function waitingInLogs(
       for (const { similar, named, ...wait } of await readers.explain({ resource, ids, deliveries })) {
         const hint =
           similar !== undefined && mayRead(similar) ? `; ${similar} has a similar name and a consumer` : '';
-        const sentence = named === undefined || client.sees('log', named.channel) ? wait.sentence : named.without;
+        const sentence =
+          named === undefined || client.sees('log', named.channel) ? wait.sentence : named.without;
         waiting.push({ resource, ...wait, sentence: sentence + hint });
       }
     } catch (caught) {

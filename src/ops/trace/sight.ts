@@ -1,5 +1,5 @@
 import type { ResourceManager } from '../../connectors/kit/resources/resource-manager.ts';
-import type { TraceMention } from '../../connectors/kit/resources/trace-mentions.ts';
+import type { QuotedInTrace, TraceMention } from '../../connectors/kit/resources/trace-mentions.ts';
 import type { Client } from '../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { withoutMoveLinks } from './moves.ts';
@@ -14,12 +14,14 @@ const HIDDEN_WAIT = 'it waits for a consumer that you may not see';
 export class TraceSight {
   readonly client: Client;
   readonly #tests: readonly ((mention: TraceMention) => boolean)[];
+  readonly #quoters: readonly QuotedInTrace[];
 
   /** A server without a resource manager has no connectors, and so no groups, routes or subscriptions. */
   constructor(client: Client, manager: ResourceManager | undefined) {
     this.client = client;
-    const collections = manager?.kinds.map((kind) => manager.collection(kind)) ?? [];
-    this.#tests = client.isChecked ? collections.flatMap((one) => one.hiddenInTrace?.(client) ?? []) : [];
+    const collections = (client.isChecked && manager?.kinds.map((kind) => manager.collection(kind))) || [];
+    this.#tests = collections.flatMap((one) => one.hiddenInTrace?.(client) ?? []);
+    this.#quoters = collections.flatMap((one) => one.quotedInTrace ?? []);
   }
 
   /** A reason can quote a message, so events need the right to read their resource. */
@@ -60,11 +62,17 @@ export class TraceSight {
     const { target, reason } = event;
     if (this.#namesHidden(event))
       return { ...event, client: undefined, consumer: undefined, reason: undefined };
-    if (target === undefined || reason === undefined || this.sees(target)) return event;
-    const withoutQuoted = reason.replaceAll(/'([^']+)'/g, (quoted, name: string) =>
-      target === name || target.endsWith(`.${name}`) ? HIDDEN_NAME : quoted,
-    );
-    return { ...event, reason: withoutQuoted.replaceAll(target, HIDDEN_NAME) };
+    if (reason === undefined || !this.client.isChecked) return event;
+    const quoted = new Map(this.#quoters.flatMap((quotedIn) => quotedIn(event)));
+    const isTarget = (name: string): boolean => target === name || target?.endsWith(`.${name}`) === true;
+    const shown = reason.replaceAll(/'([^']+)'/g, (text, name: string) => {
+      const channel = isTarget(name) ? target : quoted.get(name);
+      return channel === undefined || this.sees(channel) ? text : HIDDEN_NAME;
+    });
+    return {
+      ...event,
+      reason: target === undefined || this.sees(target) ? shown : shown.replaceAll(target, HIDDEN_NAME),
+    };
   }
 
   /** A log's hidden readers are left out, as they are on its page. */

@@ -37,7 +37,10 @@ describe('a right', () => {
       signal: stop.signal,
     });
     let text = '';
-    body!.pipeThrough(new TextDecoderStream()).pipeTo(new WritableStream({ write: (part) => void (text += part) })).catch(() => undefined);
+    body!
+      .pipeThrough(new TextDecoderStream())
+      .pipeTo(new WritableStream({ write: (part) => void (text += part) }))
+      .catch(() => undefined);
     await root.sqs.sendMessage({ QueueUrl, MessageBody: 'first' });
     await expect.poll(() => text, SOON).toContain('first');
     await root.api(`PATCH users/${name}`, { revoke: { read: ['sqs.watched'] } });

@@ -3,6 +3,7 @@ import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { useServer } from '../../support/broker/server.ts';
+import { wireOf } from '../kafka/kafka-server.ts';
 import { arnOf, AUTHENTICATION, SOON, User } from './teams.ts';
 
 const server = useServer({
@@ -38,14 +39,16 @@ describe('the trace of a user who may read only one channel', { timeout: 60_000 
       logLevel: logLevel.NOTHING,
       connectionTimeout: 60_000,
     });
-    const admin = kafka.admin();
     const producer = kafka.producer({ transactionalId: 'secret-payments', maxInFlightRequests: 1 });
-    onTestFinished(async () => void (await Promise.all([admin.disconnect(), producer.disconnect()])));
-    await Promise.all([admin.connect(), producer.connect()]);
-    await admin.createTopics({ topics: [{ topic: 'pay', numPartitions: 1 }] });
-    const commit = (offset: string) => admin.setOffsets({ groupId: 'secret-billing', topic: 'pay', partitions: [{ partition: 0, offset }] });
-    await commit('0');
-    await root.api('POST resources/kafka-topic/pay/publish', { messages: [{ body: 'K1' }] });
+    onTestFinished(() => producer.disconnect());
+    await producer.connect();
+    await root.api('POST resources/kafka-topic', { name: 'pay', partitions: 1 });
+    const wire = await wireOf(server());
+    await wire.call('SaslHandshake', 1, { mechanism: 'PLAIN' });
+    await wire.call('SaslAuthenticate', 2, { authBytes: Buffer.from('\0root\0root-secret') });
+    const topics = [{ name: 'pay', partitions: [{ partitionIndex: 0, committedOffset: 0 }] }];
+    await wire.call('OffsetCommit', 9, { groupId: 'secret-billing', topics });
+    await root.api('POST resources/kafka-topic/pay/publish', { body: 'K1' });
     await (await producer.transaction()).send({ topic: 'pay', messages: [{ value: 'K1' }] });
     await expectHidden('kafka.pay', 'K1', ['secret-billing has no members', 'secret-payments']);
 
@@ -58,7 +61,7 @@ describe('the trace of a user who may read only one channel', { timeout: 60_000 
     await root.api(`POST resources/${kind}`, { name: 'routed' });
     await root.sqs.createQueue({ QueueName: `secret-${kind}` });
     await root.api('POST resources/route', { name: `secret-route-${kind}`, from, to: `sqs.secret-${kind}` });
-    await root.api(`POST resources/${kind}/routed/publish`, { messages: [{ body: `R-${kind}` }] });
+    await root.api(`POST resources/${kind}/routed/publish`, { body: `R-${kind}` });
     await expectHidden(from, `R-${kind}`, [`by route secret-route-${kind}`]);
     const receiver = await root.add(`receiver-${kind}`, { read: [`sqs.secret-${kind}`] });
     expect(await traceOf(receiver, `sqs.secret-${kind}`, `R-${kind}`)).not.toContain('secret-route');
@@ -66,11 +69,18 @@ describe('the trace of a user who may read only one channel', { timeout: 60_000 
 
   it("names no other user's SNS subscription", async () => {
     const { TopicArn } = await root.sns.createTopic({ Name: 'news' });
-    for (const [name, FilterPolicy] of [['secret-filtered', '{"secret-key":["a"]}'], ['secret-gone', '{}']] as const) {
+    for (const [name, FilterPolicy] of [
+      ['secret-filtered', '{"secret-key":["a"]}'],
+      ['secret-gone', '{}'],
+    ] as const) {
       await root.sqs.createQueue({ QueueName: name });
-      await root.sns.subscribe({ TopicArn, Protocol: 'sqs', Endpoint: arnOf('sqs', name), Attributes: { FilterPolicy } });
+      await root.sns.subscribe({
+        TopicArn,
+        Protocol: 'sqs',
+        Endpoint: arnOf('sqs', name),
+        Attributes: { FilterPolicy },
+      });
     }
-    await root.sns.subscribe({ TopicArn, Protocol: 'email', Endpoint: 'secret@example.com' });
     await root.api('DELETE resources/sqs-queue/secret-gone');
     await root.sns.publish({ TopicArn, Message: 'N1' });
     await expectHidden('sns.news', 'N1', ['secret-filtered', 'secret-gone']);
@@ -80,10 +90,20 @@ describe('the trace of a user who may read only one channel', { timeout: 60_000 
     await root.events.createEventBus({ Name: 'bus' });
     for (const source of ['shop', 'other']) {
       const Rule = `secret-${source}`;
-      await root.events.putRule({ Name: Rule, EventBusName: 'bus', EventPattern: JSON.stringify({ source: [source] }) });
-      await root.events.putTargets({ Rule, EventBusName: 'bus', Targets: [{ Id: '1', Arn: arnOf('sqs', 'secret-missing') }] });
+      await root.events.putRule({
+        Name: Rule,
+        EventBusName: 'bus',
+        EventPattern: JSON.stringify({ source: [source] }),
+      });
+      await root.events.putTargets({
+        Rule,
+        EventBusName: 'bus',
+        Targets: [{ Id: '1', Arn: arnOf('sqs', 'secret-missing') }],
+      });
     }
-    await root.events.putEvents({ Entries: [{ EventBusName: 'bus', Source: 'shop', DetailType: 'E1', Detail: '{}' }] });
+    await root.events.putEvents({
+      Entries: [{ EventBusName: 'bus', Source: 'shop', DetailType: 'E1', Detail: '{}' }],
+    });
     await expectHidden('eventbridge.bus', 'E1', ['rule secret-other', 'rule secret-shop']);
   });
 
@@ -91,9 +111,17 @@ describe('the trace of a user who may read only one channel', { timeout: 60_000 
     await root.api('POST resources/amqp-queue', { name: 'open' });
     await root.api('POST resources/amqp-exchange', { name: 'open', type: 'fanout' });
     await root.api('POST resources/amqp-exchange', { name: 'secret', type: 'direct' });
-    await root.api('POST resources/amqp-binding', { source: 'open', destination: 'secret', destinationType: 'exchange' });
-    await root.api('POST resources/amqp-binding', { source: 'secret', destination: 'open', routingKey: 'other' });
-    await root.api('POST resources/amqp-exchange/%252F%2Fopen/publish', { messages: [{ body: 'A1' }] });
+    await root.api('POST resources/amqp-binding', {
+      source: 'open',
+      destination: 'secret',
+      destinationType: 'exchange',
+    });
+    await root.api('POST resources/amqp-binding', {
+      source: 'secret',
+      destination: 'open',
+      routingKey: 'other',
+    });
+    await root.api('POST resources/amqp-exchange/%252F%2Fopen/publish', { body: 'A1' });
     await expectHidden('amqp.default.open', 'A1', ["in exchange 'secret'"]);
   });
 });

@@ -7,7 +7,11 @@ import { Labelled, TextField } from '../ui/inputs.tsx';
 import { Alert } from '../ui/states.tsx';
 
 export const RIGHTS = [
-  ['read', 'Read', "The channels to receive from, one on each line, with their protocol's prefix: sqs.orders, kafka.prices-* or amqp.default.jobs. A resource's page shows its channel."],
+  [
+    'read',
+    'Read',
+    "The channels to receive from, one on each line, with their protocol's prefix: sqs.orders, kafka.prices-* or amqp.default.jobs. A resource's page shows its channel.",
+  ],
   ['write', 'Write', 'The channels to send to.'],
   ['manage', 'Manage', 'The channels to create, change and delete.'],
 ] as const;
@@ -101,7 +105,9 @@ export function RightsDialog({ user, close, done }: Props<User | undefined>) {
 export function RotateDialog({ user, close, done }: Props) {
   const [overlap, setOverlap] = useState('3600');
   const submit = async (): Promise<void> => {
-    const rotation = api<UserWithSecret>(`${userPath(user)}/rotate`, { body: { overlapSeconds: Number(overlap) } });
+    const rotation = api<UserWithSecret>(`${userPath(user)}/rotate`, {
+      body: { overlapSeconds: Number(overlap) },
+    });
     const isOwn = token.get().startsWith(`${user.name}~`);
     done(await (isOwn ? renewToken(rotation, ({ secret }) => secret?.token ?? '') : rotation));
   };
@@ -147,8 +153,8 @@ export function SecretDialog({
       <div class="dialog-body">
         <Alert>Save these now. They cannot be shown again.</Alert>
         {warnings.map((text) => (
-<Alert key={text}>{text}</Alert>
-))}
+          <Alert key={text}>{text}</Alert>
+        ))}
         {Object.entries({ Password: secret.password, Token: secret.token, ...secret.clients }).map(
           ([label, text]) => (
             <section key={label}>

@@ -109,7 +109,8 @@ function Users({ params: { search = '', page } }: { readonly params: Pairs }) {
     list.refresh();
   };
   const offset = offsetOf(page);
-  const found = list.data?.users.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase())) ?? [];
+  const found =
+    list.data?.users.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase())) ?? [];
   return (
     <>
       <PageHeader title="Users" about="Each user that you add can log in on every port.">

@@ -37,7 +37,11 @@ async function describeProblems(root: SingleNodeRoot): Promise<string> {
     clock: { now: () => started(root.testApi).now().now },
   };
   const search = (onlyProblems: boolean): Promise<Json<'Trace'>> =>
-    searchJson({ filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined }, client, source);
+    searchJson(
+      { filter: { fields: {}, attributes: {} }, onlyProblems, max: FOUND_MAX, channel: undefined },
+      client,
+      source,
+    );
   const { messages = [], truncated, warnings = [] } = await search(true);
   const shown = likeliestCauses(messages);
   const parts = [

@@ -9,7 +9,10 @@ export function auditCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('audit'), terminal)
     .description('show the latest logins, refusals and changes, newest first')
     .addOption(new Option('--type <type>', 'only entries of this type').choices(AUDIT_TYPES))
-    .option('--search <text>', 'text in the user, the protocol, the address, the detail or the operation, in any case')
+    .option(
+      '--search <text>',
+      'text in the user, the protocol, the address, the detail or the operation, in any case',
+    )
     .option('--max <count>', 'the number of entries, up to 1000', '100')
     .option('--json', 'print one JSON object per line')
     .action(async ({ type, search, max, json }: Record<string, string | undefined>) => {

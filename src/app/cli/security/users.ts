@@ -49,9 +49,13 @@ export function usersCommand(program: Command, terminal: Terminal): void {
           throw new CommandFailure(EXIT.usage, [
             `Name the rights to ${verb} with --read, --write, --manage or --admin.`,
           ]);
-        const { warnings = [], ...user } = await new ApiClient(change).patch(responses.ChangedUser, `users/${inPath(name)}`, {
-          [verb]: rights,
-        });
+        const { warnings = [], ...user } = await new ApiClient(change).patch(
+          responses.ChangedUser,
+          `users/${inPath(name)}`,
+          {
+            [verb]: rights,
+          },
+        );
         for (const warning of warnings) terminal.error(`polymq: warning: ${warning}\n`);
         print(change, [user], userTable([user]));
       },

@@ -25,6 +25,7 @@ import { delayQueueOf } from '../topology/stream-delays.ts';
 import type { Binding, Exchange, Queue } from '../model/types.ts';
 import type { Vhost } from '../topology/vhost.ts';
 
+const QUOTED_NAME = /(?:exchange|queue) '([^']+)'/g;
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
@@ -47,6 +48,15 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
       ),
       {
         format: AMQP_FORMAT,
+        quotedInTrace: ({ resource, reason = '' }) => {
+          if (!resource.startsWith(PREFIX)) return [];
+          const vhost = vhosts().find(({ name }) => resource.startsWith(mapping.ruleChannel(name, '')));
+          if (vhost === undefined) return [];
+          return Array.from(
+            reason.matchAll(QUOTED_NAME),
+            ([, name = '']) => [name, mapping.ruleChannel(vhost.name, name)] as const,
+          );
+        },
         ...collection(
           'amqp-queue',
           AMQP_QUEUE,

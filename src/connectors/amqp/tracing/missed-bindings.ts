@@ -142,7 +142,9 @@ class MissedBindings implements MissedRoutes {
         ...(binding.source !== this.#passed[0]?.exchange.name && {
           source: channelOf(this.#mapping, this.#vhost, binding.source),
         }),
-        target: targetOf(binding), reason: this.#reason(binding, miss) }));
+        target: targetOf(binding),
+        reason: this.#reason(binding, miss),
+      }));
     const rest = count - named.length;
     if (rest === 0 || isTarget !== undefined) return named;
     return [...named, { reason: `${rest} more ${rest === 1 ? 'binding' : 'bindings'} did not match` }];

@@ -280,7 +280,11 @@ function reasonsOf(
   const isDone = others.length < positions.length;
   if (offset >= stable && !isDone) {
     const fact = `that began at offset ${stable} holds it back from read_committed consumers`;
-    const unnamed = { code: 'open-transaction', sentence: `the open transaction ${fact}`, isStuck: false } as const;
+    const unnamed = {
+      code: 'open-transaction',
+      sentence: `the open transaction ${fact}`,
+      isStuck: false,
+    } as const;
     if (transaction === undefined) return [unnamed];
     const named = { channel: transactionChannelOf(transaction), without: unnamed.sentence };
     return [{ ...unnamed, sentence: `the open transaction '${transaction}' ${fact}`, named }];

@@ -16,7 +16,7 @@ import { nameOfKey } from '../access/namespaces.ts';
 import type { KindDescription } from './resource-kinds.ts';
 import type { PatternCompiler, RouteEndpoint } from './route-endpoints.ts';
 import type { AddressReader } from './addresses.ts';
-import type { HiddenInTrace } from './trace-mentions.ts';
+import type { HiddenInTrace, QuotedInTrace } from './trace-mentions.ts';
 import type { MigrationSteps } from '../migration.ts';
 
 /** How many registry entries `each` reads at a time. */
@@ -72,6 +72,7 @@ export interface ResourceCollection {
   readonly named?: (name: string) => Iterable<Resource>;
   /** Of a kind that traces name in the events of another resource, as they name a topic's consumer groups. */
   readonly hiddenInTrace?: HiddenInTrace;
+  readonly quotedInTrace?: QuotedInTrace;
   /** Whether its resources can have a `plan`. */
   readonly hasSchedules?: boolean;
   /** Whether `publish` reads `delayMs`. */

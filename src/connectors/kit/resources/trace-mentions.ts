@@ -1,4 +1,5 @@
 import type { Client } from '../../../core/access/gatekeeper.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
 import type { MessageEvent } from '../../../core/ports/observer.ts';
 
 /** The fields of an event, or of a reason for waiting, that can name a group, a route or a subscription. */
@@ -9,3 +10,6 @@ export type TraceMention = Pick<MessageEvent, 'resource' | 'consumer' | 'client'
  * A trace outlives resources, so one that is gone must count as hidden unless its name alone decides.
  */
 export type HiddenInTrace = (client: Client) => (mention: TraceMention) => boolean;
+
+/** The channels of the resources that an event's reason names in single quotes, by those names. */
+export type QuotedInTrace = (mention: TraceMention) => readonly (readonly [name: string, ChannelName])[];

@@ -99,17 +99,13 @@ export function traceRoutes(app: Routes, clients: ApiClients, parts: TraceParts)
     const sight = new TraceSight(client, await parts.resources?.open());
     // An event that is found by a name which the client may not see would give that name away.
     const isOpenlyAt = ({ resource, target, suggestion }: TracedEvent): boolean =>
-      matches(resource) ||
-      [target, suggestion].some((name) => name !== undefined && sight.sees(name));
+      matches(resource) || [target, suggestion].some((name) => name !== undefined && sight.sees(name));
     const { next, ...trace } = await traces.recent({
       channel: address.channel,
       max,
       after: cursorOf(after),
       accepts: (event) =>
-        isInFilter(event, address) &&
-        sight.mayRead(event) &&
-        isOpenlyAt(event) &&
-        !sight.isLeftOut(event),
+        isInFilter(event, address) && sight.mayRead(event) && isOpenlyAt(event) && !sight.isLeftOut(event),
     });
     const cursor = Buffer.from(JSON.stringify(next)).toString('base64url');
     const events = trace.events.map((event) => sight.redacted(event));
@@ -143,7 +139,11 @@ async function allWaitingOf(
   return withRouteWaits(waiting, events, await waitingRoutes(), client);
 }
 
-export async function journeyJson(messageId: string, client: Client, { traces, resources }: TraceParts): Promise<Json<'Trace'>> {
+export async function journeyJson(
+  messageId: string,
+  client: Client,
+  { traces, resources }: TraceParts,
+): Promise<Json<'Trace'>> {
   const sight = new TraceSight(client, await resources?.open());
   const trace = await traces.journey(messageId);
   const sends = splitBySend(trace.events).map((send) => sight.journey(send));

@@ -88,7 +88,9 @@ export const SecurityStatus = object({
 
 export const SignInMethods = object({
   isRequired: boolean('Whether a request on this connection needs a token.'),
-  password: boolean(), singleSignOn: boolean() });
+  password: boolean(),
+  singleSignOn: boolean(),
+});
 
 export const SignInStart = object({
   url: text("The provider's page."),

@@ -36,7 +36,12 @@ interface Named {
   Params: { name: string };
 }
 
-export function userRoutes(app: Routes, clients: ApiClients, source: SecuritySource, { clock, resources }: UserParts): void {
+export function userRoutes(
+  app: Routes,
+  clients: ApiClients,
+  source: SecuritySource,
+  { clock, resources }: UserParts,
+): void {
   const { users, audit } = source.security;
   const open = async (): Promise<UserStore> => {
     await source.broker.refresh([]);

@@ -13,12 +13,17 @@ export async function rightWarnings(rights: Rights, manager: ResourceManager): P
   const patterns = [...new Set(ACCESSES.flatMap((access) => rights[access] ?? []))];
   const lists = patterns
     .filter((pattern) => pattern.endsWith(','))
-    .map((pattern) => `The right '${pattern}' ends with a comma, which is part of the name. Give each right separately.`);
+    .map(
+      (pattern) =>
+        `The right '${pattern}' ends with a comma, which is part of the name. Give each right separately.`,
+    );
   const unprefixed = patterns
     .filter((pattern) => !manager.prefixes.some(({ prefix }) => pattern.startsWith(prefix)))
     .slice(0, COMPARED_MAX)
     .map((pattern) => ({ pattern, matches: globMatcher(pattern), isUsed: false, meant: [] as Resource[] }));
-  for (const collection of unprefixed.length === 0 ? [] : manager.kinds.map((kind) => manager.collection(kind))) {
+  for (const collection of unprefixed.length === 0
+    ? []
+    : manager.kinds.map((kind) => manager.collection(kind))) {
     if (collection.description.edge !== undefined) continue;
     await inSlices(collection.each?.() ?? collection.list(''), (resource) => {
       if (resource === undefined) return;

@@ -67,6 +67,7 @@ export type AuditEntry = {
   /** Empty, like `address`, for work that the broker does later on behalf of the user. */ readonly protocol: string;
   readonly address: string;
   readonly detail: string;
+  /** Of a refusal: the request that needed the right, if that is known. */ readonly operation?: string;
   /** How often it happened in the minute from `at`. */ readonly count: number;
   readonly node?: string;
 };
@@ -115,6 +116,22 @@ export type Capture = {
 };
 export type CaptureList = {
   readonly captures: ReadonlyArray<Capture>;
+};
+export type ChangedUser = {
+  readonly name: string;
+  /** Has every right. */ readonly admin: boolean;
+  /** Channel names, in which `*` matches any text. */ readonly read: ReadonlyArray<string>;
+  readonly write: ReadonlyArray<string>;
+  readonly manage: ReadonlyArray<string>;
+  /** Comes from the configuration, and can be changed only there. */ readonly declared: boolean;
+  /** False for a user who logs in with a provider's token or a certificate. */ readonly hasSecret: boolean;
+  /** Its secret is a SCRAM credential, which no other way to log in accepts. */ readonly scramOnly?: boolean;
+  /** It is declared, and hides a stored user of its name. Deleting it removes only the stored one. */ readonly hidesStored?: boolean;
+  /** The number of Kafka ACLs that name it, if any. */ readonly acls?: number;
+  /** The number of Kafka ACLs for `User:*`, if any. They apply to it too. */ readonly wildcardAcls?: number;
+  /** Describes a user from another broker, who keeps the permissions of that broker in place of rights. */ readonly imported?: string;
+  /** The end of the overlap, during a rotation. Unix time in milliseconds. */ readonly previousSecretExpiresAt?: number;
+  /** One for each granted right that probably misses its resource. */ readonly warnings?: ReadonlyArray<string>;
 };
 export type Channel = {
   readonly kind: "queue" | "log" | "events" | "commands" | "queries";
@@ -1070,6 +1087,7 @@ export type SearchStep = {
 };
 export type SecurityStatus = {
   /** The caller's name. */ readonly user: string;
+  /** Whether the caller has every right. */ readonly isAdministrator: boolean;
   /** Whether users are declared, so that more can be added. */ readonly hasUsers: boolean;
   /** The ports that ask for no login although other ports do. */ readonly openPorts: ReadonlyArray<{
     readonly listener: string;
@@ -1108,6 +1126,7 @@ export type SettleResult = {
   readonly refused: ReadonlyArray<string>;
 };
 export type SignInMethods = {
+  /** Whether a request on this connection needs a token. */ readonly isRequired: boolean;
   readonly password: boolean;
   readonly singleSignOn: boolean;
 };
@@ -1317,7 +1336,7 @@ export type UserList = {
 export type UserWithSecret = {
   readonly user: User;
   readonly secret?: UserSecret;
-  /** One for each delivery that a new user's name already owns, and one if Kafka ACLs apply to it. */ readonly warnings?: ReadonlyArray<string>;
+  /** One for each delivery that a new user's name already owns, one if Kafka ACLs apply to it, and one for each right that probably misses its resource. */ readonly warnings?: ReadonlyArray<string>;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
   readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
