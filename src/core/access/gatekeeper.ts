@@ -18,6 +18,9 @@ import {
   ADMINISTRATION,
 } from './resource.ts';
 
+/** A resource that is not named by its channel gives both, so that a search for the channel finds the changes of all clients. */
+export type AuditedResource = string | { readonly id: string; readonly channel: ChannelName };
+
 /** A client's permissions, and a broker that enforces them. */
 export interface Client {
   readonly clientId: string;
@@ -55,7 +58,7 @@ export interface Client {
   /** 0 for the first user of this name, and more for each user who has got the name after a removal. */
   generation(): number;
   /** Tells the audit log that the client has changed a resource or a user. `broker` reports its own changes. Never pass a secret. */
-  noteChange(action: string, resource: string, type?: 'user'): void;
+  noteChange(action: string, resource: AuditedResource, type?: 'user'): void;
   /** Tells the audit log that the client has read messages or secrets other than as their consumer. */
   noteRead(action: string, resource: string): void;
   /** Counts and audits a refusal that a connector has decided without `require`. */
@@ -70,7 +73,7 @@ export interface AccessObserver {
   changed(
     client: Pick<GatedClient, 'clientId' | 'origin'>,
     action: string,
-    resource: string,
+    resource: AuditedResource,
     type?: 'user',
   ): void;
   read?(client: Pick<GatedClient, 'clientId' | 'origin'>, action: string, resource: string): void;
@@ -359,7 +362,7 @@ export class GatedClient implements Client {
     this.#gate.refused(this, requirement, action);
   }
 
-  noteChange(action: string, resource: string, type?: 'user'): void {
+  noteChange(action: string, resource: AuditedResource, type?: 'user'): void {
     if (this.#notesChanges) this.#gate.observer?.changed(this, action, resource, type);
   }
 

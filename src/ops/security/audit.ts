@@ -65,7 +65,13 @@ export class AuditLog {
   }
 
   /** A repeat within a minute only raises the count, because HTTP clients log in with every request. */
-  record(type: AuditType, user: string, origin: Origin, what = '', operation?: string): void {
+  record(
+    type: AuditType,
+    user: string,
+    origin: Origin,
+    what = '',
+    { operation, channel }: Pick<Entry, 'operation' | 'channel'> = {},
+  ): void {
     const section = (this.#sections[type] ??= {
       entries: [],
       latest: new Map(),
@@ -75,7 +81,7 @@ export class AuditLog {
     });
     const { entries, latest } = section;
     const { protocol, address } = origin;
-    const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}\n${shorten(operation ?? '')}`;
+    const key = `${protocol}\n${address}\n${shorten(user)}\n${shorten(what)}\n${shorten(operation ?? channel ?? '')}`;
     const at = this.#clock.now();
     const same = type === 'user' ? undefined : latest.get(key);
     // The order of changes matters, so a change merges only with the one just before it.
@@ -94,6 +100,7 @@ export class AuditLog {
       address,
       detail: detach(shorten(what)),
       ...(operation !== undefined && { operation: detach(shorten(operation)) }),
+      ...(channel !== undefined && { channel: detach(shorten(channel)) }),
     };
     const entry = { at, ...fields, count: 1 };
     entries.push({ key, entry, sequence: this.#sequence++ });

@@ -275,10 +275,16 @@ export class Security {
         if (access === 'write') this.#refusals.note({ cause: 'right', user: clientId, detail: channel });
         if (policy !== undefined)
           this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
-        this.audit.record('denied', clientId, origin, `${action} ${channel}`, attemptedOperation());
+        this.audit.record('denied', clientId, origin, `${action} ${channel}`, {
+          operation: attemptedOperation(),
+        });
       },
       changed: ({ clientId, origin }, action, resource, type) =>
-        this.audit.record(type ?? 'resource', clientId, origin, `${action} ${resource}`),
+        typeof resource === 'string'
+          ? this.audit.record(type ?? 'resource', clientId, origin, `${action} ${resource}`)
+          : this.audit.record('resource', clientId, origin, `${action} ${resource.id}`, {
+              channel: resource.channel,
+            }),
       read: ({ clientId, origin }, action, resource) =>
         this.audit.record('read', clientId, origin, `${action} ${resource}`),
     };

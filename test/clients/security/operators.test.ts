@@ -52,9 +52,9 @@ describe('the audit log', () => {
   it('finds the changes of all clients by channel name, in any case', async () => {
     await root.sqs.createQueue({ QueueName: 'Dev-Console' });
     await root.api('DELETE resources/sqs-queue/Dev-Console');
-    expect((await audit('type=resource&search=SQS.dev-console')).map(({ detail }) => detail)).toEqual([
-      'delete sqs-queue Dev-Console (sqs.Dev-Console)',
-      'create-queue sqs.Dev-Console',
+    expect(await audit('type=resource&search=SQS.dev-console')).toMatchObject([
+      { detail: 'delete sqs-queue Dev-Console', channel: 'sqs.Dev-Console' },
+      { detail: 'create-queue sqs.Dev-Console' },
     ]);
   });
 

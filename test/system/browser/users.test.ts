@@ -1,5 +1,6 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
+import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { User } from '../../clients/teams/teams.ts';
 import { startProvider } from '../../support/broker/identity-provider.ts';
 import { startServer, urlOf } from '../../support/broker/server.ts';
@@ -53,12 +54,19 @@ it.skipIf(found === undefined)(
       await see(answer);
     }
     const root = new User(() => running);
+    expect(await root.api('GET audit?type=login-failed')).toMatchObject({
+      entries: [{ user: 'root', count: 1 }],
+    });
+    await see('Signed in as root');
     const former = await root.add('shop', { admin: true });
     await former.api('POST resources/route', { name: 'feed', from: 'sqs.a', to: 'sqs.b' });
     await root.api('DELETE users/shop');
     await press('Add user');
     await fill('Name', 'shop');
-    await fill('Write', 'sqs.orders\nmqtt.shop/*');
+    await fill('Write', 'amqp.default.my queue');
+    await press('Add');
+    await see('write %20');
+    await fill('Write', 'sqs.orders, sqs.payroll\nmqtt.shop/*');
     await press('Add');
     await see('AWS_ACCESS_KEY_ID=shop');
     await press('Close');
@@ -68,6 +76,28 @@ it.skipIf(found === undefined)(
     await see('Save these now');
     await press('Close');
     await see('Old secret ends');
+    await page.getByText('sqs.orders', { exact: true }).waitFor();
+    await press('Sign out');
+
+    const signInAs = async (user: object): Promise<void> => {
+      await fill('Password', (await root.api<Json<'UserWithSecret'>>('POST users', user)).secret!.token);
+      await press('Sign in');
+    };
+    await signInAs({ name: 'ops', admin: true });
+    await press('Rotate ops');
+    await page.getByLabel('The old secret').selectOption('0');
+    await press('Rotate secret');
+    await see('Save these now');
+    await page.waitForResponse((answer) => answer.url().endsWith('/users') && answer.ok());
+    await press('Close');
+    await press('Sign out');
+
+    await signInAs({ name: 'team', read: ['sqs.*'] });
+    await see('Only an administrator can open this page');
+    expect(await page.getByRole('navigation').innerText()).not.toMatch(
+      /Connections|Memory|Strict|Users|Audit/,
+    );
+    expect(await root.api('GET audit?type=denied&search=team')).toMatchObject({ entries: [] });
     await press('Sign out');
 
     await press('Continue with single sign-on');
@@ -87,9 +117,10 @@ it.skipIf(found === undefined)(
     await page.getByRole('link', { name: 'Audit log' }).click();
     await see('remove shop');
     await see('remove legacy');
-    expect(await page.locator('tr', { hasText: 'change shop -write:mqtt.shop/*' }).innerText()).toContain(
-      'alice',
-    );
+    expect(await page.locator('tr', { hasText: '-write:mqtt.shop/*' }).innerText()).toContain('alice');
+
+    await page.getByLabel('Search the audit log').fill('no such text');
+    await see('No matches');
 
     const partly = await startServer({
       alone: true,

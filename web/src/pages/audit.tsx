@@ -23,9 +23,14 @@ const COLUMNS: readonly Column<AuditEntry>[] = [
   {
     title: 'Event',
     look: 'main',
-    show: ({ type, detail, operation }) => (
+    show: ({ type, detail, channel, operation }) => (
       <>
-        {TITLES[type]} <small>{operation === undefined ? detail : `${detail}, for ${operation}`}</small>
+        {TITLES[type]}{' '}
+        <small>
+          {detail}
+          {channel !== undefined && ` (${channel})`}
+          {operation !== undefined && `, for ${operation}`}
+        </small>
       </>
     ),
   },

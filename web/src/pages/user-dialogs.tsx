@@ -1,17 +1,14 @@
 import { useState } from 'preact/hooks';
 import { api, renewToken, token } from '../api/client.ts';
 import type { ChangedUser, User, UserWithSecret } from '../api/gen/responses.ts';
+import { knownProtocols } from '../lib/protocols.ts';
 import { CodeBlock } from '../ui/code.tsx';
 import { Dialog, FormDialog } from '../ui/dialog.tsx';
 import { Labelled, TextField } from '../ui/inputs.tsx';
 import { Alert } from '../ui/states.tsx';
 
 export const RIGHTS = [
-  [
-    'read',
-    'Read',
-    "The channels to receive from, one on each line, with their protocol's prefix: sqs.orders, kafka.prices-* or amqp.default.jobs. A resource's page shows its channel.",
-  ],
+  ['read', 'Read', 'The channels to receive from, one on each line. * matches any text.'],
   ['write', 'Write', 'The channels to send to.'],
   ['manage', 'Manage', 'The channels to create, change and delete.'],
 ] as const;
@@ -50,6 +47,7 @@ function patternsIn(text: string): string[] {
 
 /** Adds a user, or changes the rights of one. */
 export function RightsDialog({ user, close, done }: Props<User | undefined>) {
+  const prefixes = knownProtocols().protocols.flatMap(({ channelPrefixes }) => channelPrefixes);
   const [name, setName] = useState('');
   const [admin, setAdmin] = useState(user?.admin ?? false);
   const [secret, setSecret] = useState(true);
@@ -77,6 +75,17 @@ export function RightsDialog({ user, close, done }: Props<User | undefined>) {
       close={close}
     >
       {!user && <TextField label="Name" value={name} set={setName} required />}
+      {!admin && (
+        <p class="muted">
+          A channel is a resource’s name behind its protocol’s prefix, such as{' '}
+          <code>{prefixes[0]}orders</code>. The prefixes are{' '}
+          {prefixes.map((prefix) => (
+            <span key={prefix}>
+              <code>{prefix}</code>{' '}
+            </span>
+          ))}
+        </p>
+      )}
       {!admin &&
         RIGHTS.map(([right, label, help]) => (
           <TextField

@@ -41,11 +41,6 @@ export function labelOf({ type, name }: Resource): string {
   return `${type} '${name}'`;
 }
 
-/** The protocols' own operations are audited by channel name, so one search must find both. */
-function auditedName({ id, channel }: Resource): string {
-  return id === channel ? id : `${id} (${channel})`;
-}
-
 /** Follows the advice to delete a resource that holds messages. */
 export const DELETION_WARNING = 'Deleting it also deletes its messages, so consume or move them first.';
 
@@ -204,7 +199,7 @@ export class ResourceManager {
       await operations.create(forSteps(actor), definition);
       const id = operations.idOf(definition) ?? '';
       const created = this.get(BROKER_ITSELF, { kind, id });
-      actor.client.noteChange(`create ${kind}`, auditedName(created));
+      actor.client.noteChange(`create ${kind}`, created);
       return created;
     });
   }
@@ -227,7 +222,7 @@ export class ResourceManager {
         given[field] = current[field];
       }
       await operations.update(forSteps(actor), key.id, readDefinition(key.kind, operations, given));
-      actor.client.noteChange(`update ${key.kind}`, auditedName(resource));
+      actor.client.noteChange(`update ${key.kind}`, resource);
       return this.get(BROKER_ITSELF, key);
     });
   }
@@ -236,7 +231,7 @@ export class ResourceManager {
     await this.#change(key.kind, async (operations) => {
       const resource = this.get(actor.client, key);
       await operations.delete(forSteps(actor), resource, ifEmpty);
-      actor.client.noteChange(`delete ${key.kind}`, auditedName(resource));
+      actor.client.noteChange(`delete ${key.kind}`, resource);
     });
   }
 
@@ -245,7 +240,7 @@ export class ResourceManager {
     return this.#change(resource.kind, async (operations) => {
       if (operations.purge === undefined) throw notPurgeable(resource);
       const count = await operations.purge(forSteps(actor), resource);
-      actor.client.noteChange(`purge ${resource.kind}`, auditedName(resource));
+      actor.client.noteChange(`purge ${resource.kind}`, resource);
       return count;
     });
   }

@@ -69,6 +69,7 @@ export const AuditEntry = object({
   protocol: text('Empty, like `address`, for work that the broker does later on behalf of the user.'),
   address: text(),
   detail: text(),
+  channel: v.optional(text('The channel of a resource that `detail` names by its kind and id.')),
   operation: v.optional(text('Of a refusal: the request that needed the right, if that is known.')),
   count: integer('How often it happened in the minute from `at`.'),
   node: v.optional(text()),

@@ -67,6 +67,7 @@ export type AuditEntry = {
   /** Empty, like `address`, for work that the broker does later on behalf of the user. */ readonly protocol: string;
   readonly address: string;
   readonly detail: string;
+  /** The channel of a resource that `detail` names by its kind and id. */ readonly channel?: string;
   /** Of a refusal: the request that needed the right, if that is known. */ readonly operation?: string;
   /** How often it happened in the minute from `at`. */ readonly count: number;
   readonly node?: string;
