@@ -26,6 +26,17 @@ export interface SampledMessage extends MessageMark {
 
 export const DELIVERIES_COUNTED_MAX = 0xffff;
 
+/** What one consumer, or one connection's receives, has done with a queue's messages since it began. */
+export interface CountedConsumer extends NamedConsumer {
+  /** Its number in the queue. */
+  readonly holder: number;
+  readonly delivered: number;
+  readonly acknowledged: number;
+  readonly returned: number;
+  /** The highest sequence that it has acknowledged; 0 = none. */
+  readonly highestAcknowledged: number;
+}
+
 /** The leases without a deadline that one receiver holds. */
 export interface Holding {
   readonly holder: number;

@@ -25,6 +25,11 @@ export interface QueueStats {
   readonly movedIn?: number | undefined;
   readonly delivered: number;
   readonly acknowledged: number;
+  /**
+   * The deliveries that have come back: by a nack, the end of a lease or a closed connection. Absent: unknown, because the queue's leader
+   * is a node of 0.8.0 or has not answered yet.
+   */
+  readonly returned?: number | undefined;
   readonly expired: number;
   readonly deadLettered: number;
   /** With ordered groups by `groupKey`: dispatch has found that each ready message waits for an earlier one of its group. */
@@ -70,6 +75,8 @@ export interface QueueActivity {
   readonly lastUsedAt: number;
   /** The first 100 consumers and waiting receives. */
   readonly receivers: readonly QueueReceiver[];
+  /** The messages that it has dropped, by reason. Absent: none. */
+  readonly dropped?: Readonly<Record<string, number>> | undefined;
 }
 
 export interface QueueReceiver {

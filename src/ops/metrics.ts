@@ -20,7 +20,7 @@ export interface MetricsSources extends QueueSources {
   readonly journal: Pick<Journal, 'resourceAlarm' | 'space' | 'stats'>;
   readonly connectors: () => readonly Pick<Connector, 'name' | 'status' | 'slowMetrics'>[];
   readonly routeMetrics?: () => Promise<readonly MetricFamily[]>;
-  readonly problems?: () => Promise<MetricFamily>;
+  readonly problems?: () => Promise<readonly MetricFamily[]>;
   /** Absent on a single node. */
   readonly cluster?: ClusterSource | undefined;
   readonly security: () => SecurityStats;
@@ -69,7 +69,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   const scrape = async (): Promise<string> => {
     await queues.scan();
     const families = [...queues.families(), ...((await sources.routeMetrics?.()) ?? [])];
-    if (sources.problems !== undefined) families.push(await sources.problems());
+    if (sources.problems !== undefined) families.push(...(await sources.problems()));
     for (const connector of connectors()) families.push(...((await connector.slowMetrics?.()) ?? []));
     await nextTurn();
     statuses = connectors().map((one) => ({ connector: one.name, ...one.status() }));

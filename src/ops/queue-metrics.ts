@@ -14,6 +14,8 @@ export const QUEUES_WITH_GAUGES_MAX = 200;
 export const QUEUES_WITH_ALERT_SERIES_MAX = 1_000;
 
 const STATES = ['ready', 'delayed', 'inFlight'] as const;
+/** The events that have a series for each queue. */
+const QUEUE_EVENTS = ['sent', 'delivered', 'acknowledged', 'returned'] as const;
 const SUMMED = [...STATES, ...COUNTED_EVENTS, 'bytes', 'consumers', 'waiters'] as const;
 
 export interface QueueSources {
@@ -76,6 +78,11 @@ class QueueSummary {
     (one) => 2 * one.deadLettered + Number(one.settings.deadLetter !== undefined),
   );
 
+  readonly busiest = new TopQueues(QUEUES_WITH_ALERT_SERIES_MAX, (one) => arrived(one) + one.delivered);
+  readonly dropping = new TopQueues(QUEUES_WITH_ALERT_SERIES_MAX, (one) =>
+    dropSamples(one).reduce((sum, { value }) => sum + value, 0),
+  );
+
   #logDeadLetters: (readonly [string, number])[] = [];
 
   addLogs(partitions: BrokerStats['logDeadLetters'] = []): void {
@@ -94,10 +101,12 @@ class QueueSummary {
 
   add(stats: QueueStats): void {
     this.count++;
-    for (const key of SUMMED) this.sums[key] += stats[key];
+    for (const key of SUMMED) this.sums[key] += stats[key] ?? 0;
     this.longest.offer(stats);
     this.oldest.offer(stats);
     this.deadLettering.offer(stats);
+    this.busiest.offer(stats);
+    if (stats.activity?.dropped !== undefined) this.dropping.offer(stats);
   }
 }
 
@@ -169,6 +178,18 @@ export class QueueMetrics {
         type: 'counter',
         samples: this.#summary.deadLetterSamples(),
       },
+      {
+        name: 'polymq_queue_message_events_total',
+        help: `Messages that were sent or moved to a queue, and its deliveries, acknowledgements and returns, for the ${QUEUES_WITH_ALERT_SERIES_MAX} busiest queues.`,
+        type: 'counter',
+        samples: this.#summary.busiest.list().flatMap(eventSamples),
+      },
+      {
+        name: 'polymq_queue_dropped_total',
+        help: `Messages that a queue discarded or refused, by reason, for the ${QUEUES_WITH_ALERT_SERIES_MAX} queues with the most.`,
+        type: 'counter',
+        samples: this.#summary.dropping.list().flatMap(dropSamples),
+      },
     ];
   }
 
@@ -187,7 +208,7 @@ export class QueueMetrics {
     metrics.gauge('messages_bytes', 'Total size in bytes of the messages in all queues.', () => sum('bytes'));
     metrics.counter(
       'message_events_total',
-      'Queue messages that were sent, delivered, acknowledged, expired or dead-lettered, and the dead letters of share groups.',
+      'Queue messages that were sent, delivered, acknowledged, returned, expired or dead-lettered, and the dead letters of share groups.',
       () => byEvent((event) => this.#events.get(event) ?? 0),
     );
     metrics.gauge('consumers', 'Number of consumers on all queues.', () => sum('consumers'));
@@ -208,6 +229,24 @@ export class QueueMetrics {
 
 function oldestEnqueuedAt({ activity }: QueueStats): number | undefined {
   return activity?.oldestEnqueuedAt === 0 ? undefined : activity?.oldestEnqueuedAt;
+}
+
+function arrived({ sent, movedIn = 0 }: QueueStats): number {
+  return sent + movedIn;
+}
+
+function eventSamples(stats: QueueStats): MetricSample[] {
+  return QUEUE_EVENTS.flatMap((event) => {
+    const value = event === 'sent' ? arrived(stats) : stats[event];
+    return value === undefined ? [] : { labels: { queue: stats.channel, event }, value };
+  });
+}
+
+function dropSamples({ channel: queue, activity }: QueueStats): MetricSample[] {
+  return Object.entries(activity?.dropped ?? {}).map(([reason, value]) => ({
+    labels: { queue, reason },
+    value,
+  }));
 }
 
 function receivers({ consumers, waiters }: QueueStats): number {

@@ -175,12 +175,18 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
     const running = await start({
       connectors: ['amqp', 'kafka'],
       config: {
+        testApi: { enable: true },
         routes: [{ from: 'a', to: 'b' }],
         quotas: { storage: [{ name: 'shop', channels: ['orders'], bytes: 1_000_000 }] },
         security: { certData: certificate, keyData: key, allowPlain: true },
       },
     });
     await send(running.broker, 'orders');
+    // A drop, and the problem that it is, give their metrics a series.
+    const settings = { maxLength: 1, overflow: 'drop-head' } as const;
+    await running.broker.change([{ do: 'create-queue', channel: channelName('full'), settings }]);
+    await send(running.broker, 'full', 'full');
+    await running.testApi!.advance({ advanceMs: 11_000 });
     const wire = await wireOf(running);
     await autoCreate(wire, 'clicks');
     await commit(wire, 'counter', 'clicks', [0]);

@@ -9,12 +9,14 @@ const REASONS = Object.entries(DROP_REASONS);
 
 it('lists every reason for a drop in the manual', () => {
   const manual = readFileSync(join(ROOT, 'docs/reference/metrics.md'), 'utf8');
-  const rows = [...manual.matchAll(/^\| `([\w-]+)` +\| (\S+) +\| (yes|no) /gm)].map((row) => row.slice(1));
+  const rows = [...manual.matchAll(/^\| `([\w-]+)` +\| (\S+) +\| (yes|no|info) /gm)].map((row) =>
+    row.slice(1),
+  );
   expect(rows).toEqual(
     REASONS.map(([name, { event, isChosen }]) => [
       name,
       expect.stringMatching(`${event}|none`),
-      isChosen ? 'no' : 'yes',
+      name === 'unrouted' ? 'info' : isChosen ? 'no' : 'yes',
     ]),
   );
 });

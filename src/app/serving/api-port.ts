@@ -94,7 +94,7 @@ export function createApiPort(parts: ApiPortParts): { server: ApiServer; stop: (
     clock: node.clock,
     log,
   });
-  const metrics = createMetrics({ ...sources, problems: () => problems.metric() });
+  const metrics = createMetrics({ ...sources, problems: () => problems.metrics() });
   const server = createApiServer({
     host: config.host,
     port: config.api.port,

@@ -6,6 +6,7 @@ import type { NodeBus } from '../../core/ports/node-bus.ts';
 import { PROBLEMS } from '../services.ts';
 import { WATCHED_CODES } from './codes.ts';
 import type { Findings } from './findings.ts';
+import { problemMetrics } from './metrics.ts';
 import { NodeRounds, type NodeRoundParts } from './node-rounds.ts';
 import { QueueRounds, type QueueRoundParts } from './queue-rounds.ts';
 import { ReaderRounds, type ReaderRoundParts } from './reader-rounds.ts';
@@ -122,17 +123,8 @@ export class ProblemMonitor {
     };
   }
 
-  async metric(): Promise<MetricFamily> {
-    const { findings } = await this.#own();
-    return {
-      name: 'polymq_problems',
-      help: 'Number of problems that this node has found with its queues, consumer groups, clients and deliveries, by code.',
-      type: 'gauge',
-      samples: WATCHED_CODES.map((code) => ({
-        labels: { code },
-        value: findings.filter((one) => one.code === code).length,
-      })),
-    };
+  async metrics(): Promise<readonly MetricFamily[]> {
+    return problemMetrics((await this.#own()).findings);
   }
 
   /** A request waits for a round only where the test API can move the clock. */

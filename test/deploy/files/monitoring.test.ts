@@ -59,6 +59,9 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ],
   ['PolymqDeadLetters', { 'polymq_queue_dead_letters_total{queue="sqs.orders"}': '0+0x25 1+0x4' }],
   ['PolymqConsumerProblem', { 'polymq_problems{code="group-blocked"}': '0+0x20 1+0x9' }],
+  ['PolymqMessagesUnrouted', { 'polymq_messages_dropped_total{reason="unrouted"}': '0+1x30' }],
+  ['PolymqRestartNeeded', { 'polymq_restart_needed{}': '1+0x30' }],
+  [undefined, { 'polymq_restart_needed{}': '0+0x25 1+0x4' }],
   ['PolymqDiskFillingUp', { 'polymq_store_free_bytes{}': '1000000000+0x30' }],
   ['PolymqStorageQuotaNearlyFull', { 'polymq_storage_quota_used_bytes{quota="shop"}': '95+0x30' }],
   ['PolymqDiskAlarm', { 'polymq_disk_alarm{}': '1+0x30' }],
@@ -92,6 +95,12 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
   ['PolymqDown', { 'up{}': '0+0x30' }],
 ];
 
+const inputOf = (samples: Samples) =>
+  Object.entries({ ...HEALTHY, ...samples }).map(([series, values]) => ({
+    series: series.replace('{', '{job="polymq",instance="node-1",'),
+    values,
+  }));
+
 describe.skipIf(promtool === undefined)('promtool', () => {
   const folder = temporaryFolder();
   afterAll(() => folder.remove());
@@ -115,10 +124,7 @@ describe.skipIf(promtool === undefined)('promtool', () => {
     );
     const tests = CASES.map(([alert, samples]) => ({
       interval: '1m',
-      input_series: Object.entries({ ...HEALTHY, ...samples }).map(([series, values]) => ({
-        series: series.replace('{', '{job="polymq",instance="node-1",'),
-        values,
-      })),
+      input_series: inputOf(samples),
       promql_expr_test: [
         {
           expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
@@ -128,6 +134,31 @@ describe.skipIf(promtool === undefined)('promtool', () => {
       ],
     }));
     expectSuccess('test', 'rules', fileWith('tests.yaml', { rule_files: [RULES_FILE], tests }));
+  });
+
+  it('names the queue in an alert about one, and fires no second alert without the name', () => {
+    const ofProblem = {
+      'polymq_problems{code="redelivery-loop"}': '1+0x30',
+      'polymq_resource_problems{code="redelivery-loop",queue="a"}': '1+0x30',
+    };
+    const ofFirstDrop = {
+      'polymq_messages_dropped_total{reason="queue-full"}': '5+0x25 6+0x4',
+      'polymq_queue_dropped_total{queue="a",reason="queue-full"}': '_x26 1+0x4',
+      'polymq_queue_dropped_total{queue="earlier",reason="queue-full"}': '5+0x30',
+      'polymq_queue_dropped_total{queue="chosen",reason="purged"}': '0+1x30',
+    };
+    const tests = [ofProblem, ofFirstDrop].map((samples) => ({
+      interval: '1m',
+      input_series: inputOf(samples),
+      promql_expr_test: [
+        {
+          expr: 'count by (queue) (ALERTS{alertstate="firing"})',
+          eval_time: '30m',
+          exp_samples: [{ labels: '{queue="a"}', value: 1 }],
+        },
+      ],
+    }));
+    expectSuccess('test', 'rules', fileWith('names.yaml', { rule_files: [RULES_FILE], tests }));
   });
 
   it("parses the dashboard's queries", () => {
@@ -164,12 +195,18 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await expect.poll(queuesWithAge, { timeout: 30_000 }).toEqual(names);
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
-    // This cluster has no Kafka, routes, TLS, quotas or declarations.
+    // This cluster has no Kafka, routes, TLS, quotas, declarations, problems or drops.
     expect(
       used.filter(
-        (name) => !exported.includes(name) && !/_(kafka|route|certificate|quota|declaration)_/.test(name),
+        (name) =>
+          !exported.includes(name) &&
+          !/_(kafka|route|certificate|quota|declaration|resource|queue_dropped)_/.test(name),
       ),
     ).toEqual([]);
+    for (const node of cluster.nodes) {
+      const page = await fetch(`${urlOf(node, 'api')}/api/v1/queues/a`);
+      expect(await page.json()).toMatchObject({ sent: 1, returned: 0 });
+    }
     await callDocumented(urlOf(cluster.leader, 'api'), 'GET /api/v1/cluster', 200, {
       query: { channel: 'a' },
     });

@@ -180,12 +180,34 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
         look="figures"
         entries={[...figures, ['Size', stats.bytes === undefined ? undefined : bytes(stats.bytes)]]}
       />
+      {isQueue && <QueueCounts stats={stats} />}
       <div class="charts">
         {(isQueue ? [CHARTS.depth, CHARTS.rates, CHARTS.age] : [CHARTS.published]).map((type) => (
           <Chart key={type.title} type={type} points={points} />
         ))}
       </div>
     </>
+  );
+}
+
+function QueueCounts({ stats }: Pick<ResourceDetail, 'stats'>) {
+  const shown = (value: number | undefined): string => (value === undefined ? 'Unknown' : count(value));
+  return (
+    <Facts
+      look="figures"
+      entries={[
+        [
+          'Sent',
+          <>
+            {shown(stats.sent)}
+            <span class="figure-note muted">since the node's start</span>
+          </>,
+        ],
+        ['Delivered', shown(stats.delivered)],
+        ['Acknowledged', shown(stats.acknowledged)],
+        ['Returned', shown(stats.returned)],
+      ]}
+    />
   );
 }
 

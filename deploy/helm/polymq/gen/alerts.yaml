@@ -37,14 +37,27 @@ groups:
             Open the dead-letter queue in the console to see each message's reason. Fix the consumer or the messages, and then
             redrive them.
 
+      # A problem that belongs to no queue or topic, such as a client that cannot log in, has no label `queue`.
       - alert: PolymqConsumerProblem
-        expr: sum by (job, code) (polymq_problems) > 0
+        expr: >-
+          sum without (instance) (polymq_resource_problems) > 0
+          or sum by (job, code) (polymq_problems) > (sum by (job, code) (polymq_resource_problems) or 0 * sum by (job, code) (polymq_problems))
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: 'The broker has found the problem {{ $labels.code }}.'
+          summary: 'The broker has found the problem {{ $labels.code }}{{ with $labels.queue }} in {{ . }}{{ end }}.'
           description: >-
             Run `polymq problems`, or open the console's front page. Both name the resource, client or target, and say what to do.
+
+      # Remove this rule if your applications publish messages that nobody has to receive, as is usual with MQTT.
+      - alert: PolymqMessagesUnrouted
+        expr: increase(polymq_messages_dropped_total{reason="unrouted"}[10m]) > 0
+        labels: { severity: info }
+        annotations:
+          summary: '{{ $labels.instance }} has dropped messages that no subscription, binding or rule matched.'
+          description: >-
+            `polymq problems` lists the topics and exchanges without any subscription or binding. With tracing on, the `dropped`
+            events name the messages and where they were published.
 
   - name: polymq-store
     rules:
@@ -117,11 +130,15 @@ groups:
             The node can neither accept nor deliver messages. Its log has the error. Repair the disk or NATS, and restart the node
             if it does not recover.
 
+      # A queue's series begins with its first drop, which `increase` would miss. Drops outside queues have no label `queue`.
       - alert: PolymqMessagesDropped
-        expr: increase(polymq_messages_dropped_total{reason=~"queue-full|target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
+        expr: >-
+          (increase(polymq_queue_dropped_total[10m]) > 0 or polymq_queue_dropped_total unless polymq_queue_dropped_total offset 10m)
+          and on (job, instance, reason) increase(polymq_messages_dropped_total{reason=~"queue-full|target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
+          or on (job, instance, reason) increase(polymq_messages_dropped_total{reason=~"queue-full|target-missing|dead-letter-unrouted|undeliverable|delivery-failed|slow-subscriber|loop|not-stored|damaged"}[10m]) > 0
         labels: { severity: warning }
         annotations:
-          summary: '{{ $labels.instance }} has dropped messages for the reason {{ $labels.reason }}.'
+          summary: '{{ $labels.instance }} has dropped messages{{ with $labels.queue }} of {{ . }}{{ end }} for the reason {{ $labels.reason }}.'
           description: >-
             The monitoring page of the manual explains each reason. With tracing on, the `dropped` events name the messages and
             their resources.
@@ -186,6 +203,14 @@ groups:
           description: >-
             Run `polymq cluster status`, which gives the reason. Correct the configuration and restart the nodes one by one, or
             delete the resource that conflicts with it. The leader tries again every 30 seconds.
+
+      - alert: PolymqRestartNeeded
+        expr: polymq_restart_needed == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A changed setting of {{ $labels.instance }} does not apply until it restarts.'
+          description: The node's log names the settings. Restart the node, or undo the change.
 
       - alert: PolymqConsumerLag
         expr: polymq_kafka_group_lag > 1000 and deriv(polymq_kafka_group_lag[15m]) > 0

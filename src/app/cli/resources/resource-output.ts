@@ -143,7 +143,7 @@ export function printDetail(
   const sections = {
     [`${type} ${name}`]: [...linesOf({ id, channel }), ...linesOf(addresses)],
     Settings: linesOf(definition),
-    Now: linesOf({ state: resource.state, ...stats, subscriptions }),
+    Now: linesOf({ state: resource.state, ...stats, ...unknownsOf(stats), subscriptions }),
     'Next times': resource.nextTimes?.map((time) => new Date(time).toISOString()) ?? [],
     ...partitionSections(resource),
     Sessions: sessionLines(resource),
@@ -156,6 +156,11 @@ export function printDetail(
   };
   for (const [heading, lines] of Object.entries(sections))
     if (lines.length > 0) terminal.out(`${[heading, ...lines].map(escapeLine).join('\n  ')}\n`);
+}
+
+/** The figures that apply to a resource, and that the broker cannot give. */
+function unknownsOf(stats: Stats): Record<string, string> {
+  return 'delivered' in stats && !('returned' in stats) ? { returned: 'unknown' } : {};
 }
 
 function tableLines<Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] {

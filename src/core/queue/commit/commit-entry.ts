@@ -98,10 +98,11 @@ export class CommitEntry implements ImmediateSource {
     else if (isReporting(this.#core)) this.#reportReturned(settlement);
     if (queue.isOrdered) this.#hold.add(queue);
     if (given.outcome === 'ack') {
-      queue.groupedQueue.acknowledged++;
+      queue.groupedQueue.countAcknowledged(slot);
       queues.remove(queue, slot);
       return;
     }
+    if (given.outcome === 'nack' && given.cause !== 'unsent') queue.groupedQueue.countReturned(slot);
     if (content !== undefined) {
       const stored = { length: content.length, bodyBytes: bodyBytesAt(content, 0, content.length) };
       queues.replace(queue, slot, this.#positionOf(content, base), stored);

@@ -76,8 +76,11 @@ export class Leases {
       if (store.early.size > 0) store.early.at(slot)?.acknowledge();
       store.remove(queue, slot);
     }
+    const counts = groupedQueue.receivers?.countsOf(content.holder);
     groupedQueue.delivered += out.length;
+    if (counts !== undefined) counts.delivered += out.length;
     if (auto) {
+      if (counts !== undefined) counts.acknowledged += out.length;
       groupedQueue.acknowledged += out.length;
       this.#effects.remove(groupedQueue, sequences);
     } else {

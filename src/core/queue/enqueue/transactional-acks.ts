@@ -105,9 +105,9 @@ export class TransactionalAcks implements TransactionalSource {
         const report = this.#reports?.get(slot);
         if (report !== undefined) reportAcked(this.#core, groupedQueue, [slot], report);
         const queue = queues.byId.get(queues.table.queue(slot));
+        groupedQueue.countAcknowledged(slot);
         if (queue !== undefined) queues.remove(queue, slot);
       }
-      groupedQueue.acknowledged += slots.size;
     }
   }
 }

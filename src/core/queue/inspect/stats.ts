@@ -35,6 +35,7 @@ export function statsOf(core: CoreContext, queue: Queue, withActivity: boolean):
     movedIn: groupedQueue.movedIn || undefined,
     delivered: groupedQueue.delivered,
     acknowledged: groupedQueue.acknowledged,
+    returned: groupedQueue.returned,
     expired: groupedQueue.expired,
     deadLettered: groupedQueue.deadLettered,
     isBlocked: groupedQueue.isBlocked || undefined,

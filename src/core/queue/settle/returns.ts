@@ -106,10 +106,11 @@ export class Returns {
     // Sorted by sequence, so that dead letters reach their target in queue order.
     for (const slot of settings.ordering === undefined ? this.#bySequence(slots) : slots) {
       const queue = this.#core.queues.queueOf(slot);
+      const end = how.endOf(slot);
+      if (end.cause !== 'unsent') groupedQueue.countReturned(slot);
       if (groupedQueue.expiry !== undefined && isPastTtl(this.#core, slot, now))
         (fronts.expired ??= new Set()).add(queue);
       else if (this.#limits.expireIfDue(queue, slot, now, later)) continue;
-      const end = how.endOf(slot);
       const isLast = this.#deadLetters.overLimit(queue, slot);
       if (isLast && counts(end, false) && this.#isLeftToNextStart(slot)) continue;
       const isCounted = counts(end, isLast);
@@ -252,6 +253,7 @@ export class Returns {
   ): void {
     const isCounted = (slot: number): boolean =>
       counts(end, this.#deadLetters.overLimit(this.#core.queues.queueOf(slot), slot));
+    for (const slot of slots) groupedQueue.countReturned(slot);
     const counted = slots.filter(isCounted);
     const uncounted = slots.filter((slot) => !isCounted(slot));
     this.place(groupedQueue, uncounted, { newSequence: 0, delayedTo: 0, uncounted: true });

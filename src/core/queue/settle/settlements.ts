@@ -265,9 +265,9 @@ export class Settlements {
       if (store.early.size > 0) store.early.at(slot)?.acknowledge();
       const queue = store.queueOf(slot);
       if (hold !== undefined && queue.isOrdered) hold.add(queue);
+      groupedQueue.countAcknowledged(slot);
       store.remove(queue, slot);
     }
-    groupedQueue.acknowledged += slots.length;
     this.#effects.remove(groupedQueue, sequences);
     hold?.releaseWhenDurable();
   }

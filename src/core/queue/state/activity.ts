@@ -16,6 +16,7 @@ export function activityOf(queue: GroupedQueue, table: MessageTable, now: number
     lastReceiveAt,
     lastUsedAt: isLocked ? now : Math.max(lastReceiveAt, lastWaitEndedAt, receivers?.lastLeft?.at ?? 0),
     receivers: receiversOf(queue),
+    dropped: queue.dropped && Object.fromEntries(queue.dropped),
   };
 }
 

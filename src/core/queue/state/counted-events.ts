@@ -1,4 +1,11 @@
 /** The events that each queue counts. */
-export const COUNTED_EVENTS = ['sent', 'delivered', 'acknowledged', 'expired', 'deadLettered'] as const;
+export const COUNTED_EVENTS = [
+  'sent',
+  'delivered',
+  'acknowledged',
+  'returned',
+  'expired',
+  'deadLettered',
+] as const;
 
 export type CountedEvent = (typeof COUNTED_EVENTS)[number];

@@ -29,7 +29,14 @@ export class Directory {
   /** Number of queues, not counting message groups. */
   groupedQueues = 0;
   /** The counts of deleted queues, so that the broker's totals never fall. */
-  readonly deletedQueueEvents = { sent: 0, delivered: 0, acknowledged: 0, expired: 0, deadLettered: 0 };
+  readonly deletedQueueEvents = {
+    sent: 0,
+    delivered: 0,
+    acknowledged: 0,
+    returned: 0,
+    expired: 0,
+    deadLettered: 0,
+  };
   /** The group separators in use, each with the number of queues that use it. */
   readonly separators = new Map<string, number>();
   readonly names: ChannelNames = {

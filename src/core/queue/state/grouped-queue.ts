@@ -7,7 +7,7 @@ import type { ConsumerState, Rotation } from './consumer-rotation.ts';
 import type { Receivers } from './receivers.ts';
 import type { Waiter } from './waiter.ts';
 import type { QueueLocks } from './held-lock.ts';
-import type { MessageTable } from './message-table.ts';
+import { State, type MessageTable } from './message-table.ts';
 import { Queue } from './queue.ts';
 import type { SequenceIndex } from './sequence-index.ts';
 import { SlotList } from './slot-list.ts';
@@ -139,6 +139,7 @@ export class GroupedQueue extends MeteredChannel {
   movedIn = 0;
   delivered = 0;
   acknowledged = 0;
+  returned = 0;
   expired = 0;
   deadLettered = 0;
   /** The number of lease extensions. It tells a long job from a stalled job. */
@@ -189,6 +190,26 @@ export class GroupedQueue extends MeteredChannel {
   /** Whether a dispatch is due at the end of this tick, or is in the middle of offering new messages. */
   get isDirty(): boolean {
     return this.#isDirty;
+  }
+
+  /** Call it before the message leaves its state. A late acknowledgement finds no lease, and counts for no consumer. */
+  countAcknowledged(slot: number): void {
+    const { table } = this;
+    this.acknowledged++;
+    if (table.state(slot) !== State.inFlight) return;
+    const counts = this.receivers?.countsOf(table.holder(slot));
+    if (counts === undefined) return;
+    counts.acknowledged++;
+    counts.highestAcknowledged = Math.max(counts.highestAcknowledged, table.sequence(slot));
+  }
+
+  /** Call it before the message leaves its state. See `QueueStats.returned`. */
+  countReturned(slot: number): void {
+    const { table } = this;
+    if (table.state(slot) !== State.inFlight) return;
+    this.returned++;
+    const counts = this.receivers?.countsOf(table.holder(slot));
+    if (counts !== undefined) counts.returned++;
   }
 
   /** From now on, a change of the queue causes a dispatch. */

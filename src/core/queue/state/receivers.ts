@@ -1,7 +1,8 @@
+import type { CountedConsumer } from '../../progress-types.ts';
 import type { ConsumeRequest, ConsumerProfile, ReceiveRequest } from '../../queue-types.ts';
 import type { NamedConsumer } from '../../waiting-types.ts';
 
-/** Most pollers, and most paused consumers, that a queue remembers. */
+/** Most pollers, most paused consumers, and most consumers that have left with leases, that a queue remembers. */
 const REMEMBERED_MAX = 100;
 
 /** A receiver that the queue knows. `holder` marks its leases in the message table. */
@@ -21,10 +22,12 @@ export interface PausedConsumer extends Holder {
   readonly profile: ConsumerProfile;
 }
 
-/** The numbers of consumers that may be registered more than once. */
-const holders = new WeakMap<ConsumerProfile, { readonly of: Receivers; readonly holder: number }>();
+type Counts = { -readonly [Key in keyof CountedConsumer]: CountedConsumer[Key] };
 
-/** What a queue remembers about those who take its messages, for `Broker.inspect`. It lives in memory only. */
+/** The consumers that may be registered more than once. They keep their numbers and their counts. */
+const holders = new WeakMap<ConsumerProfile, { readonly of: Receivers; readonly counts: Counts }>();
+
+/** What a queue remembers about those who take its messages, for `Broker.inspect` and its samples. It lives in memory only. */
 export class Receivers {
   lastPoller: Poller | undefined;
   /** The consumer that was cancelled last. */
@@ -32,6 +35,32 @@ export class Receivers {
   #pollers: Map<string, Poller> | undefined;
   #paused: readonly PausedConsumer[] = [];
   #count = 0;
+  readonly #counts = new Map<number, Counts>();
+  /** The consumers that are no longer registered and may still settle leases, oldest first. */
+  #departed: Set<number> | undefined;
+
+  /** Undefined for a receiver that the queue has forgotten, or that got its leases from an earlier leader. */
+  countsOf(holder: number): Counts | undefined {
+    return this.#counts.get(holder);
+  }
+
+  allCounts(): Iterable<CountedConsumer> {
+    return this.#counts.values();
+  }
+
+  #add({ consumer, connection }: NamedConsumer): Counts {
+    const counts = {
+      holder: ++this.#count,
+      consumer,
+      connection,
+      delivered: 0,
+      acknowledged: 0,
+      returned: 0,
+      highestAcknowledged: 0,
+    };
+    this.#counts.set(counts.holder, counts);
+    return counts;
+  }
 
   pollers(): readonly Poller[] {
     return [...(this.#pollers?.values() ?? [])];
@@ -56,9 +85,13 @@ export class Receivers {
     const key = connection?.id ?? consumer ?? '';
     let poller = pollers.get(key);
     if (poller === undefined) {
-      if (pollers.size >= REMEMBERED_MAX) pollers.delete(pollers.keys().next().value as string);
+      if (pollers.size >= REMEMBERED_MAX) {
+        const [oldestKey, oldest] = pollers.entries().next().value as [string, Poller];
+        pollers.delete(oldestKey);
+        this.#counts.delete(oldest.holder);
+      }
       poller = {
-        holder: ++this.#count,
+        holder: this.#add({ consumer, connection }).holder,
         consumer,
         connection,
         lastPollAt: now,
@@ -82,20 +115,39 @@ export class Receivers {
   }
 
   /** Notes a new consumer, and returns the number for its leases. */
-  joined({ profile }: ConsumeRequest): number {
-    if (profile === undefined) return ++this.#count;
-    const known = holders.get(profile);
+  joined(request: ConsumeRequest): number {
+    const { profile } = request;
+    const known = profile && holders.get(profile);
     if (known?.of !== this) {
-      holders.set(profile, { of: this, holder: ++this.#count });
-      return this.#count;
+      const counts = this.#add(request);
+      if (profile !== undefined) holders.set(profile, { of: this, counts });
+      return counts.holder;
     }
+    const { holder } = known.counts;
     if (this.#paused.length > 0) this.#paused = this.#paused.filter((one) => one.profile !== profile);
-    return known.holder;
+    this.#departed?.delete(holder);
+    this.#counts.set(holder, known.counts);
+    return holder;
   }
 
   left({ consumer, connection, profile }: ConsumeRequest, holder: number, at: number): void {
     this.lastLeft = { holder, consumer, connection, at };
+    this.#retire(holder);
     if (profile?.pause?.() === undefined) return;
     this.#paused = [...this.paused().slice(1 - REMEMBERED_MAX), { holder, consumer, connection, profile }];
+  }
+
+  /** Keeps the counts of a consumer that has left only if it may still hold leases. */
+  #retire(holder: number): void {
+    const { delivered = 0, acknowledged = 0 } = this.#counts.get(holder) ?? {};
+    if (delivered === acknowledged) {
+      this.#counts.delete(holder);
+      return;
+    }
+    const departed = (this.#departed ??= new Set()).add(holder);
+    if (departed.size <= REMEMBERED_MAX) return;
+    const oldest = departed.values().next().value as number;
+    departed.delete(oldest);
+    this.#counts.delete(oldest);
   }
 }

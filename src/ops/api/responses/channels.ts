@@ -67,6 +67,7 @@ export const QueueStats = object(
     firstSequence: integer('Of the first ready message; 0 if there is none.'),
     lastSequence: integer(),
     ...EVENT_COUNTS,
+    returned: v.optional(integer('Deliveries that came back. Absent if its leader cannot say.')),
     heldDeadLetters: v.optional(
       integer('How many of `delayed` are dead letters that wait for their target.'),
     ),

@@ -47,6 +47,18 @@ export const ResourceStats = object(
     ),
     delayed: v.optional(integer()),
     inFlight: v.optional(integer()),
+    sent: v.optional(
+      integer(
+        'Of a queue: the messages that arrived, with dead letters and moved messages. This count and the next three start again when its node restarts or hands it over.',
+      ),
+    ),
+    delivered: v.optional(integer('Every delivery, also a repeated one.')),
+    acknowledged: v.optional(integer()),
+    returned: v.optional(
+      integer(
+        "Deliveries that came back by a nack, the end of a lease or a closed connection. Absent if the queue's node cannot say.",
+      ),
+    ),
     deadLetters: v.optional(integer('Of a queue with built-in dead-letter queues: the messages in them.')),
     events: v.optional(integer('The events that a log keeps.')),
     bytes: v.optional(integer()),

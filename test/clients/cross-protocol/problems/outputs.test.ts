@@ -36,6 +36,9 @@ it('shows a problem in the command, the topology, the details and the metric, un
     problems: [{ code: 'consumer-stalled' }],
   });
   expect(await metricsOf(server)).toContain('polymq_problems{code="consumer-stalled"} 1\n');
+  expect(await metricsOf(server)).toContain(
+    `polymq_resource_problems{code="consumer-stalled",queue="${amqp.channelOf(name)}"} 1\n`,
+  );
   await api.call('POST', 'test/reset', {});
   expect(await metricsOf(server)).toContain('polymq_problems{code="consumer-stalled"} 0\n');
 });

@@ -799,6 +799,7 @@ export type QueueList = {
   readonly acknowledged: number;
   readonly expired: number;
   readonly deadLettered: number;
+  /** Deliveries that came back. Absent if its leader cannot say. */ readonly returned?: number;
   /** How many of `delayed` are dead letters that wait for their target. */ readonly heldDeadLetters?: number;
 };
 export type QueuedMessages = {
@@ -1042,6 +1043,10 @@ export type ResourceSearchPage = {
   /** Of a queue with ordered groups: how many of `ready` wait behind a held message of their group, or for their session's receiver. Absent if the queue's node cannot say. */ readonly blocked?: number;
   readonly delayed?: number;
   readonly inFlight?: number;
+  /** Of a queue: the messages that arrived, with dead letters and moved messages. This count and the next three start again when its node restarts or hands it over. */ readonly sent?: number;
+  /** Every delivery, also a repeated one. */ readonly delivered?: number;
+  readonly acknowledged?: number;
+  /** Deliveries that came back by a nack, the end of a lease or a closed connection. Absent if the queue's node cannot say. */ readonly returned?: number;
   /** Of a queue with built-in dead-letter queues: the messages in them. */ readonly deadLetters?: number;
   /** The events that a log keeps. */ readonly events?: number;
   readonly bytes?: number;
