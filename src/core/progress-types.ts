@@ -18,8 +18,6 @@ export interface SampledMessage extends MessageMark {
   readonly receives: number;
   /** 0 = none. */
   readonly deliveryLimit: number;
-  /** It has been requeued with a delay. */
-  readonly wasPostponed: boolean;
   /** Undefined unless it is in flight. `holder` numbers the queue's receivers. */
   readonly lease: { readonly holder: number; readonly hasDeadline: boolean } | undefined;
 }
@@ -43,12 +41,13 @@ export interface Holding {
   readonly count: number;
   /** The message with the lowest sequence. */
   readonly first: SampledMessage;
-  readonly lastSequence: number;
-  /** It changes when one lease has replaced another. */
-  readonly sequenceSum: number;
+  /** The message with the highest sequence. */
+  readonly last: SampledMessage;
+  /** How many of them come after everything that the receiver has acknowledged. It has worked past the others. */
+  readonly unpassed: number;
 }
 
-/** The message that the others of an ordered group wait for. It is in flight, or it is the next one of a locked group. */
+/** The message that the others of an ordered group wait for. It is in flight, waits for a retry, or is the next one of a locked group. */
 export interface GroupHead {
   readonly message: SampledMessage;
   readonly waiting: number;
@@ -60,14 +59,15 @@ export interface QueueSample {
   readonly channel: ChannelName;
   readonly settings: QueueSettings;
   readonly ready: number;
+  readonly delayed: number;
   readonly inFlight: number;
   /** The ready messages that count against the length limits, and their bodies. */
   readonly limited: { readonly ready: number; readonly readyBytes: number };
-  /** These counters start with the process or the leadership. `renewed` counts extensions of leases. */
+  /** These counters start with the process or the leadership. */
   readonly delivered: number;
   readonly acknowledged: number;
   readonly deadLettered: number;
-  readonly renewed: number;
+  readonly returned: number;
   /** A copy, which later drops do not change. Undefined until the first drop. */
   readonly dropped: ReadonlyMap<DropReason, number> | undefined;
   /** The last message that a length limit has kept out. Each refusal makes a new object. */
@@ -78,8 +78,14 @@ export interface QueueSample {
   readonly holdings: readonly Holding[];
   /** Leaves out first deliveries that have a deadline. The oldest come first. */
   readonly groupHeads: readonly GroupHead[];
-  /** Of the messages in flight that were never postponed. */
+  /** Of the messages that are in flight, wait for a retry or are next. */
   readonly mostDelivered: SampledMessage | undefined;
+  /** How many of those have come back at least once. */
+  readonly repeated: number;
+  /** The counts are live, so copy what must be compared later. */
+  consumers(): Iterable<CountedConsumer>;
+  /** Undefined for a receiver that the queue has forgotten, or that got its leases from an earlier leader. */
+  countsOf(holder: number): CountedConsumer | undefined;
   /** Undefined if the message has left the queue. */
   find(mark: MessageMark): SampledMessage | undefined;
   /** Who holds the message, or its group's lock. Undefined if the queue does not know. */
@@ -89,6 +95,8 @@ export interface QueueSample {
     readonly messageId: string | undefined;
     readonly group: string | undefined;
   };
+  /** As clients see it. Undefined for a message that is only on disk. */
+  attributeOf(message: SampledMessage, name: string): string | undefined;
   /** See `QueueActivity.oldestEnqueuedAt`. */
   oldestEnqueuedAt(): number;
 }

@@ -175,7 +175,11 @@ export const kafkaDescriptor: ConnectorDescriptor<typeof settings> = {
     load: async ({ connectors }, isPartitioned) =>
       (await import('./protocol.ts')).loadProtocol(connectors.kafka, isPartitioned),
   },
-  loadServices: () => [import('./partitioned/calls.ts'), import('./share/services.ts')],
+  loadServices: () => [
+    import('./partitioned/calls.ts'),
+    import('./share/services.ts'),
+    import('./groups/services.ts'),
+  ],
   loadStored: async () => (await import('./stored.ts')).loadStored(),
   importer: {
     keyFields: { 'connectors.kafka.quotas': ['user', 'clientId'] },

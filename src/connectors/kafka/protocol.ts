@@ -6,6 +6,7 @@ import { Compactor } from './compaction/compactor.ts';
 import type { KafkaConfig } from './config.ts';
 import { LeaderWaits } from './network/leader-waits.ts';
 import { GroupCoordinator } from './groups/coordinator.ts';
+import { FetchPositions } from './groups/fetch-positions.ts';
 import { groupOperations } from './groups/operations.ts';
 import { Brokers } from './network/brokers.ts';
 import { whileLeading } from './network/while-leading.ts';
@@ -85,6 +86,7 @@ function createShared(config: KafkaConfig, context: ServerContext, coordinators:
     leaderWaits: new LeaderWaits(context.clock, context.placement.isPartitioned ? context.nodes : undefined),
     topics: new Topics(config, context),
     groups: groupCalls,
+    fetchPositions: new FetchPositions(context.nodes?.peers),
     groupSettings: new GroupSettings(config, context.ownBroker),
     shares: new Shares(context),
     transactions: partitioned?.transactions ?? whileLeading(context, transactionOperations(transactions)),
@@ -133,6 +135,7 @@ function createServer(
     sampleReaders: () => sampleGroups(shared, context.ownBroker),
     async join() {
       shared.shares.finder.start();
+      shared.fetchPositions.start();
       partitioned?.start(traces.observe.bind(traces));
     },
     declared: async () =>
@@ -159,6 +162,7 @@ function createServer(
       shared.topics.stop();
       shared.faults.stop();
       shared.shares.finder.stop();
+      shared.fetchPositions.stop();
       await Promise.all([
         compactor.stop(),
         partitioned?.stop(),

@@ -1,5 +1,6 @@
 import type { Authorizer } from './access/authorizer.ts';
 import type { KafkaConfig } from './config.ts';
+import type { FetchPositions } from './groups/fetch-positions.ts';
 import type { GroupOperations } from './groups/operations.ts';
 import type { Brokers } from './network/brokers.ts';
 import type { LeaderWaits } from './network/leader-waits.ts';
@@ -28,6 +29,7 @@ export interface Shared {
   readonly quotas: Quotas | undefined;
   readonly strict: StrictMode;
   readonly groups: GroupOperations;
+  readonly fetchPositions: FetchPositions;
   readonly groupSettings: GroupSettings;
   readonly shares: Shares;
   readonly transactions: TransactionOperations;

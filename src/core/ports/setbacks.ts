@@ -22,6 +22,12 @@ export interface FailingTarget {
   readonly name: string;
   readonly error: string;
   readonly attempts: number;
+  /** Of its first failure, in message time. */
+  readonly since: number;
+  /** When the first of its messages is dropped, if all further attempts fail. Undefined if they are kept, or become dead letters. */
+  readonly dropsAt: number | undefined;
+  /** The messages that were dropped because their attempts had run out. */
+  readonly dropped: number;
   /** The target is known to be down, and is not tried meanwhile. */
   readonly isDown: boolean;
   /** The queue or message group in which its messages wait. */

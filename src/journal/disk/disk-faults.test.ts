@@ -1,4 +1,4 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { FailingFiles } from '../../../test/support/core/failing-files.ts';
 import { entryOf, RecordingLog, TestStore } from '../../../test/support/core/disk-store.ts';
 import type { OpenStore } from '../../../test/support/core/disk-store.ts';
@@ -169,6 +169,30 @@ describe('a full disk', () => {
       })
       .toBeUndefined();
   });
+});
+
+it('names a lack of file descriptors, and keeps its alarm until one is free', async () => {
+  const open = await store.open();
+  await open.put('a'.repeat(1000));
+  files.failCreates('EMFILE');
+  const list = vi
+    .spyOn(files, 'list')
+    .mockRejectedValue(Object.assign(new Error('too many'), { code: 'EMFILE' }));
+  expect(await open.put('b'.repeat(3100))).toBeUndefined();
+  await vi.waitUntil(() => {
+    open.clock.advance(1000);
+    return list.mock.calls.length > 2;
+  });
+  expect(open.journal.resourceAlarm).toContain('no free file descriptor');
+  expect(JSON.stringify(log)).toContain('no file descriptor is free');
+  expect(JSON.stringify(log)).not.toContain('disk space');
+  files.heal();
+  list.mockRestore();
+  await vi.waitUntil(() => {
+    open.clock.advance(1000);
+    return open.journal.resourceAlarm === undefined;
+  });
+  expect(await open.put('c')).toBeDefined();
 });
 
 describe('a disk that is nearly full', () => {

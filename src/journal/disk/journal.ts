@@ -22,6 +22,7 @@ import { RECOVERY_RESERVE_BYTES_MAX, RecoveryReserve } from './write/recovery-re
 import { isFull, keepReserve } from './write/reserve.ts';
 import type { FoundSegment } from './recovery/scan.ts';
 import { SegmentStore, type Segment } from './segments.ts';
+import { DescriptorWatch, lacksDescriptor } from './write/descriptors.ts';
 import { SpaceWatch } from './write/space.ts';
 import { VerifiedReads } from './read/verified-reads.ts';
 import { Writer } from './write/writer.ts';
@@ -68,6 +69,7 @@ export class DiskJournal implements Journal {
   readonly #reader: Reader;
   readonly #checkpoints: Checkpoints;
   readonly #space: SpaceWatch;
+  readonly #descriptors: DescriptorWatch;
   readonly #reserve: RecoveryReserve;
   /** Undefined until the log has been replayed. */
   #writer: Writer | undefined;
@@ -112,8 +114,12 @@ export class DiskJournal implements Journal {
       appended: () => this.#writer,
       onChange: (low) => this.#segments.keepSpares(!low && !this.#usesReserve),
       onLow: () => this.#listener?.lacksSpace?.(),
-      onPolled: () => this.#tick(),
+      onPolled: () => {
+        void this.#descriptors.check();
+        this.#tick();
+      },
     });
+    this.#descriptors = new DescriptorWatch(files, directory, log);
     this.#reserve = new RecoveryReserve(files, directory);
     this.#busy.at = clock.now();
   }
@@ -163,7 +169,11 @@ export class DiskJournal implements Journal {
       syncIntervalMs: this.#options.syncIntervalMs,
       clock: this.#options.clock,
       log,
-      onFailed: () => {
+      onFailed: (error) => {
+        if (lacksDescriptor(error)) {
+          this.#descriptors.exhausted();
+          return;
+        }
         this.#commitFailed = true;
         this.#space.full();
       },
@@ -247,6 +257,7 @@ export class DiskJournal implements Journal {
       await keepReserve(this.#options.files, this.#options.directory);
     });
     this.#checkpointing = write.catch((error: unknown) => {
+      if (lacksDescriptor(error)) this.#descriptors.exhausted();
       if (!isFull(error)) return;
       this.#checkpointFailed = true;
       this.#space.full();
@@ -313,6 +324,7 @@ export class DiskJournal implements Journal {
 
   get resourceAlarm(): string | undefined {
     if (this.broken) return 'the store has failed after a disk error';
+    if (this.#descriptors.isExhausted) return 'the process has no free file descriptor (see ulimit -n)';
     if (this.#space.low || this.#usesReserve) return 'the disk is nearly full (see STORE_MIN_FREE_BYTES)';
     return (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX
       ? 'the disk cannot keep up with writes'
@@ -321,7 +333,8 @@ export class DiskJournal implements Journal {
 
   get moveRoomBytes(): number {
     const isSlow = (this.#writer?.pendingBytes ?? 0) > PENDING_BYTES_MAX;
-    return this.broken || this.#commitFailed || this.#usesReserve || isSlow ? 0 : this.#space.moveRoomBytes;
+    const isFailing = this.broken || this.#commitFailed || this.#descriptors.isExhausted;
+    return isFailing || this.#usesReserve || isSlow ? 0 : this.#space.moveRoomBytes;
   }
 
   stats(): JournalStats {
@@ -351,7 +364,7 @@ export class DiskJournal implements Journal {
     if (now - this.#busy.at >= REST_MS) this.#segments.trimSpares(SPARES_AT_REST);
     if (now - this.#cachesReleased.at >= CACHE_PERIOD_MS) this.#releaseCaches(now, bytes);
     this.#growReserve();
-    if (this.#space.low) return;
+    if (this.#space.low || this.#descriptors.isExhausted) return;
     // Without a free-space threshold, a full disk never counts as low.
     if (this.#isFull(this.extentBytes * RESERVE_MARGIN_SHARE)) this.#listener.lacksSpace?.();
     else this.#listener.tick?.();

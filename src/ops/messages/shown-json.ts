@@ -29,7 +29,7 @@ export function shownJson(
     groupId: shown.groupId,
     routingKey: shown.routingKey,
     priority: browsed.message.priority || undefined,
-    deliveryCount: browsed.receiveCount,
+    deliveryCount: deliveriesOf(browsed, shown.deadLetter),
     enqueuedAt: browsed.enqueuedAt,
     // A held dead letter's delay ends even later than a parked message's.
     delayedUntil: delayedTo > 0 && delayedTo < PARKED ? delayedTo : undefined,
@@ -37,6 +37,14 @@ export function shownJson(
     expiresAt: browsed.expiresAt || undefined,
     deadLetter: shown.deadLetter && deadLetterJson(reader, shown.deadLetter),
   };
+}
+
+/** Includes the deliveries that no limit counts, such as those that ended in a nack with a delay. A dead letter's earlier ones are left out. */
+function deliveriesOf(
+  { attempt, receiveCount }: ReadMessage['browsed'],
+  origin: DeadLetterOrigin | undefined,
+): number {
+  return origin === undefined ? attempt : Math.max(receiveCount, attempt - (origin.deliveryCount ?? attempt));
 }
 
 function deadLetterJson(reader: QueueReader, origin: DeadLetterOrigin): Json<'Message'>['deadLetter'] {

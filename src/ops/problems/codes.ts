@@ -1,16 +1,14 @@
 // Every problem, with how it is judged, what it says and what to do. The codes are released. See docs/adr/0106.
 import type { DropReason } from '../../core/drop-reasons.ts';
-import type { FactsByCode, Forecast, PartitionName, WatchedCode } from './findings.ts';
+import { DELIVERIES_COUNTED_MAX } from '../../core/progress-types.ts';
+import type { FactsByCode, PartitionName, WatchedCode } from './findings.ts';
+import { reprieveOf, warningOf } from './forecasts.ts';
 import { BlockedGroups } from './judges/blocked-groups.ts';
 import { BlockedPartition } from './judges/blocked-partition.ts';
 import { OtherDrops, PartitionDrops, QueueDrops, SubscriberDrops } from './judges/dropped-messages.ts';
 import { FailingDeliveries } from './judges/failing-deliveries.ts';
-import {
-  PartitionFallingBehind,
-  QueueFallingBehind,
-  SubscriberFallingBehind,
-} from './judges/falling-behind.ts';
-import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge } from './judges/judge.ts';
+import { QueueFallingBehind, SubscriberFallingBehind, TopicFallingBehind } from './judges/falling-behind.ts';
+import type { NodeJudge, PartitionJudge, QueueJudge, SubscriberJudge, TopicJudge } from './judges/judge.ts';
 import { RebalancingGroups } from './judges/rebalancing-groups.ts';
 import { ReconnectingClients } from './judges/reconnecting-clients.ts';
 import { RedeliveryLoop } from './judges/redelivery-loop.ts';
@@ -33,41 +31,29 @@ export interface Wording {
 }
 
 interface Watched<Facts> {
-  /** Its judges: for each queue, for each partition of each reader, for each subscriber of a log, and for each node. */
+  /** Its judges: for each queue, for each partition and each topic of each reader, for each subscriber of a log, and for each node. */
   readonly ofQueue?: new () => QueueJudge<Facts>;
   readonly ofPartition?: new () => PartitionJudge<Facts>;
+  readonly ofTopic?: new () => TopicJudge<Facts>;
   readonly ofSubscriber?: new () => SubscriberJudge<Facts>;
   readonly ofNode?: new () => NodeJudge<Facts>;
   sentence(facts: Facts, wording: Wording): string;
   remedy(facts: Facts): Remedy;
 }
 
-const CLOSE: Remedy = {
-  advice: 'Check that client. If it hangs, close its connection, and what it holds goes to another consumer.',
-  action: 'close-connection',
-};
-const SET_ASIDE: Remedy = {
-  advice:
-    "Look for the message in the consumer's log. Stop the consumer and move the message to another queue, or set a delivery limit and a dead-letter queue.",
-  action: 'move-message',
-};
+/** A job and a hang look the same, and closing the connection would abort the job. So nothing is offered. */
+const CHECK_HOLDER =
+  'Check whether that client is still at work. A long job needs nothing. If it hangs, restart it, and what it holds is delivered again.';
+const ADD_DEAD_LETTERS = ' A dead-letter queue would keep them.';
 
-const STALL_REMEDIES: Readonly<Record<FactsByCode['consumer-stalled']['cause'], Remedy>> = {
-  held: CLOSE,
-  failing: {
-    advice:
-      "Check the consumer's log. It fails on every message, does not acknowledge, or needs a longer lease.",
-  },
-  unread: {
-    advice: 'Check that client. If it hangs, close its connection, so that it subscribes again.',
-    action: 'close-connection',
-  },
-};
-
-const OBSTACLE_WORDS = {
-  'group-blocked': { state: 'a group is blocked', repair: 'Unblock that group' },
-  'consumer-stalled': { state: 'a consumer is stalled', repair: 'Repair that consumer' },
-};
+/** Moving a message keeps it, so that needs no proof. */
+function setAside({ othersAcknowledged = 0, forecast }: FactsByCode['redelivery-loop']): Remedy {
+  const advice =
+    othersAcknowledged > 0
+      ? "Look for the message in the consumer's log. Move it to another queue, or set a delivery limit and a dead-letter queue."
+      : "Check the consumer's log, because either the message or the consumer may be at fault. Moving the message to another queue keeps it, and lets the others go on.";
+  return { advice: advice + reprieveOf(forecast), action: 'move-message' };
+}
 
 /** Each subscriber of a log reads all of it, so more subscribers do not help. */
 const SPEED_UP_SUBSCRIBER = 'Make that client faster';
@@ -79,7 +65,7 @@ const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   retention: 'Start or add consumers, or raise the retention.',
   'log-retention': 'Add consumers or make them faster, or raise the retention.',
   overflow: `The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue. ${FIXED_LIMIT}`,
-  'queue-full': `The queue is full, and refuses new messages. A sender that waits for a confirmation is told. Add consumers, or raise its length limit. ${FIXED_LIMIT}`,
+  'queue-full': `The queue that they were meant for is full. Add consumers to it, or raise its length limit. ${FIXED_LIMIT}`,
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
   'target-missing':
@@ -97,10 +83,10 @@ const REFUSAL_ADVICE = {
   right: 'Give the user that right, or stop its client. The audit log has its address.',
   'quota-slows': RAISE_QUOTA,
   'quota-refuses': RAISE_QUOTA,
-  alarm: 'Drain or purge the longest queues, or give the broker more disk or memory.',
+  alarm: 'Consume the longest queues, or give the broker more disk or memory.',
   'storage-quota':
-    'Consume or purge the largest of its channels, which may be another one, or raise the quota. QUOTAS_STORAGE lists its channels.',
-  'queue-full': `Add consumers or make them faster, purge the queue, or raise its length limit. ${FIXED_LIMIT}`,
+    'Consume the largest of its channels, which may be another one, or raise the quota. QUOTAS_STORAGE lists its channels.',
+  'queue-full': `Add consumers or make them faster, or raise its length limit. ${FIXED_LIMIT}`,
 };
 
 const CHECK_LOGIN = "Correct that client's credentials, or stop it.";
@@ -118,70 +104,115 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   'consumer-stalled': {
     ofQueue: StalledConsumers,
     ofSubscriber: StalledSubscriber,
-    sentence({ cause, held, waiting }, { client, lasted }) {
+    sentence(facts, { client, lasted }) {
+      const { cause, held, waiting, returned, othersAcknowledged, droppingLimit, forecast } = facts;
+      const deliveries = returned === undefined ? 'deliveries' : `${returned} deliveries`;
       const what = {
-        held: `${client} has held ${messages(held)} and settled none, with ${waiting} more waiting`,
-        failing: `messages have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. One is with ${client}`,
+        held: `${client} has held ${messages(held)} and acknowledged none in that time, with ${waiting} more waiting`,
+        failing:
+          othersAcknowledged === undefined
+            ? `${deliveries} have come back and none was acknowledged, with ${held} in flight and ${waiting} more waiting. The most came from ${client}`
+            : `${client} has returned ${deliveries} and acknowledged none, while other consumers acknowledged ${othersAcknowledged}`,
         unread: `${client} has read nothing, with ${messages(waiting)} waiting for it`,
       };
-      return `For ${lasted}, ${what[cause]}.`;
+      const drop =
+        droppingLimit === undefined
+          ? ''
+          : ` Each message is dropped at its delivery limit of ${droppingLimit}.`;
+      return `For ${lasted}, ${what[cause]}.${drop}${warningOf(forecast)}`;
     },
-    remedy: ({ cause }) => STALL_REMEDIES[cause],
+    remedy({ cause, droppingLimit, forecast }) {
+      const advice = {
+        held: CHECK_HOLDER,
+        failing: `Check that consumer's log. It may fail on every message, not acknowledge, or need a longer lease.${droppingLimit === undefined ? '' : ADD_DEAD_LETTERS}`,
+        unread:
+          'Check whether that client is still at work. If it hangs, restart it from the last event that it has finished.',
+      };
+      return { advice: advice[cause] + reprieveOf(forecast) };
+    },
   },
   'group-blocked': {
     ofQueue: BlockedGroups,
-    sentence({ cause, groupTerm, group = '', messageId, deliveries, waiting }, { client, lasted }) {
+    sentence(facts, { client, lasted }) {
+      const { cause, groupTerm, group = '', messageId, deliveries, waiting, forecast } = facts;
       const why = {
-        held: `${client} holds ${nameOf(messageId)}`,
-        failing: `${nameOf(messageId)} has been delivered ${deliveries} times, now to ${client}`,
-        locked: `${client} keeps its lock and takes no message`,
+        held: `${client} holds ${nameOf(messageId)}.`,
+        failing: `${nameOf(messageId)} has been delivered ${deliveries} times, last to ${client}.${othersOf(facts)}`,
+        locked: `${client} keeps its lock and takes no message.`,
       };
-      return `The ${groupTerm} '${group}' has been blocked for ${lasted}, with ${messages(waiting)} waiting: ${why[cause]}.`;
+      return `The ${groupTerm} '${group}' has been blocked for ${lasted}, with ${messages(waiting)} waiting: ${why[cause]}${warningOf(forecast)}`;
     },
-    remedy: ({ cause }) => (cause === 'failing' ? SET_ASIDE : CLOSE),
+    remedy(facts) {
+      if (facts.cause === 'failing') return setAside(facts);
+      if (facts.cause === 'held') return { advice: CHECK_HOLDER + reprieveOf(facts.forecast) };
+      return {
+        advice: 'Check that client. It holds no message, so closing its connection only releases the lock.',
+        action: 'close-connection',
+      };
+    },
   },
   'partition-blocked': {
     ofPartition: BlockedPartition,
     sentence(facts, { lasted }) {
-      const { member, offset, isHeld, waiting } = facts;
-      const who = `member '${member.clientId}' at ${member.host} ${isHeld ? 'holds' : 'has not finished'} that record`;
-      return `For ${lasted}, ${partitionOf(facts)} has been blocked at offset ${offset}, with a lag of ${waiting}: ${who}.`;
+      const { member, offset, isHeld, repeats, further = 0, waiting, forecast } = facts;
+      const seen =
+        repeats === undefined
+          ? isHeld
+            ? ' and holds that record'
+            : ''
+          : ` and has fetched it ${repeats + 1} times`;
+      const more =
+        further === 0
+          ? ''
+          : ` Nor has it moved in ${further === 1 ? '1 more partition' : `${further} more partitions`}.`;
+      return `For ${lasted}, member '${member.clientId}' at ${member.host} has not got past offset ${offset} in ${partitionOf(facts)}${seen}.${more} The lag there is ${waiting}.${warningOf(forecast)}`;
     },
-    // A member of a consumer group keeps its partitions when its connections close.
-    remedy: ({ isHeld }) => ({
-      advice: `Check that member. If it hangs, ${isHeld ? 'close its connections, which releases its records' : 'restart it'}. If it fails on the record, stop the group's members and reset the offset past it.`,
-      action: 'reset-offsets',
-    }),
+    remedy({ repeats, hasOtherProgress, forecast }) {
+      const check =
+        repeats === undefined
+          ? "Check that member's log, and whether it is still at work. If it hangs, restart it."
+          : "Check that member's log for the error.";
+      if (repeats === undefined || hasOtherProgress !== true) return { advice: check + reprieveOf(forecast) };
+      return {
+        advice: `${check} It finishes the records of other partitions. If the log names one record, save a copy of it, stop the group's members and reset the offset past it.${reprieveOf(forecast)}`,
+        action: 'reset-offsets',
+      };
+    },
   },
   'redelivery-loop': {
     ofQueue: RedeliveryLoop,
-    sentence: ({ messageId, deliveries }, { client }) =>
-      `No delivery limit will stop ${nameOf(messageId)}, which keeps coming back. It has been delivered ${deliveries} times, last to ${client}.`,
-    remedy: () => SET_ASIDE,
+    sentence(facts, { client, lasted }) {
+      const { messageId, deliveries, droppingLimit, forecast } = facts;
+      const drop =
+        droppingLimit === undefined ? '' : ` It will be dropped at its delivery limit of ${droppingLimit}.`;
+      const times = `${deliveries === DELIVERIES_COUNTED_MAX ? 'at least ' : ''}${deliveries} times`;
+      return `For ${lasted}, ${nameOf(messageId)} has kept coming back. It has been delivered ${times}, last to ${client}.${othersOf(facts)}${drop}${warningOf(forecast)}`;
+    },
+    remedy: setAside,
   },
   'falling-behind': {
     ofQueue: QueueFallingBehind,
-    ofPartition: PartitionFallingBehind,
+    ofTopic: TopicFallingBehind,
     ofSubscriber: SubscriberFallingBehind,
     sentence(facts, { client, lasted }) {
-      const { place, consumer, waiting, growthPerMinute, consumedPerMinute, forecast, cause } = facts;
+      const { place, consumer, address, waiting, growthPerMinute, consumedPerMinute, forecast } = facts;
       const growth = `The backlog of ${messages(waiting)} grows by ${growthPerMinute} a minute`;
-      const warning = forecast === undefined ? '' : ` ${warningOf(forecast)}`;
-      if (cause !== undefined) return `${growth}, while ${OBSTACLE_WORDS[cause].state}.${warning}`;
-      const where = place === undefined ? '' : ` in ${partitionOf(place)}`;
-      const [who, finish] =
-        consumer === undefined
-          ? [`Its consumers have been falling behind${where} for ${lasted}`, 'they finish']
-          : [`For ${lasted}, ${client} has been falling behind`, 'it reads'];
-      return `${who}. ${growth}, while ${finish} ${consumedPerMinute}.${warning}`;
+      const warning = warningOf(forecast);
+      if (place !== undefined) {
+        const member = consumer === undefined ? '' : `, which member '${consumer}' at ${address ?? ''} reads`;
+        const pace = consumedPerMinute === 0 ? 'commit nothing' : `finish ${consumedPerMinute}`;
+        return `Its members have been falling behind in '${place.topic}' for ${lasted}. ${growth}, while they ${pace}. The most waits in partition ${place.partition}${member}.${warning}`;
+      }
+      return consumer === undefined
+        ? `Its consumers have been falling behind for ${lasted}. ${growth}, while they finish ${consumedPerMinute}.${warning}`
+        : `For ${lasted}, ${client} has been falling behind. ${growth}, while it reads ${consumedPerMinute}.${warning}`;
     },
-    remedy({ cause, consumer, forecast }) {
-      if (cause !== undefined && forecast !== undefined)
-        return {
-          advice: `${OBSTACLE_WORDS[cause].repair} first. To gain time, raise the ${forecast.limit}.`,
-        };
-      const speedUp = consumer === undefined ? 'Add consumers or make them faster' : SPEED_UP_SUBSCRIBER;
-      return { advice: `${speedUp}, or slow the senders down.` };
+    remedy({ place, consumer, forecast }) {
+      const speedUp =
+        consumer === undefined || place !== undefined
+          ? 'Add consumers or make them faster'
+          : SPEED_UP_SUBSCRIBER;
+      return { advice: `${speedUp}, or slow the senders down.${reprieveOf(forecast)}` };
     },
   },
   'messages-dropped': {
@@ -200,7 +231,7 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
         return `It has just dropped ${messages(count)} for the reason '${reason}'.`;
       return place === undefined
         ? `It has deleted ${messages(count)} that ${client} had not read.`
-        : `Before the group had finished them, ${count} records were deleted from ${partitionOf(place)}.`;
+        : `Before the group had finished them, ${count} records were deleted from '${place.topic}'.`;
     },
     remedy({ reason, place, outside }) {
       if (reason === 'log-retention' && place === undefined && outside === undefined)
@@ -213,14 +244,17 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   'senders-refused': {
     ofQueue: FullQueue,
     ofNode: RefusedSenders,
-    sentence({ cause, user, detail, channel }, { lasted }) {
+    sentence({ cause, user, detail, channel, count }, { lasted }) {
+      const sender = user === '' ? '' : `, last those of '${user}'`;
+      if (count !== undefined)
+        return `It is full, and has refused ${messages(count)}${sender}. Only a sender that waits for a confirmation is told.`;
       const what = {
         right: `sends to '${detail}' have been refused for lack of the right to write, last those of '${user}'`,
         'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,
         'quota-refuses': `the user '${user}' has been refused by the quota of ${detail}`,
         alarm: `a resource alarm has refused or held all senders: ${detail}`,
         'storage-quota': `the storage quota '${detail}' has been used up and has refused messages${channel === undefined ? '' : `, such as those for '${channel}'`}`,
-        'queue-full': `it has been full and has refused new messages${user === '' ? '' : `, last those of '${user}'`}`,
+        'queue-full': `it has been full and has refused new messages${sender}`,
       };
       return `For ${lasted}, ${what[cause]}.`;
     },
@@ -228,11 +262,20 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
   },
   'delivery-failing': {
     ofNode: FailingDeliveries,
-    sentence: ({ target, error, waiting }, { lasted }) =>
-      `For ${lasted}, every delivery to ${target} has failed, with ${messages(waiting)} waiting. The last error: ${withStop(error)}`,
-    remedy: () => ({
+    sentence({ target, error, waiting, dropsInMs, dropped = 0 }, { lasted }) {
+      const soFar =
+        dropped === 0 ? '' : ` So far, ${messages(dropped)} ${dropped === 1 ? 'was' : 'were'} dropped.`;
+      const next =
+        dropsInMs === undefined
+          ? ''
+          : ` Each message is dropped when its retries end${dropped > 0 ? '' : `, the first in about ${formatSpan(dropsInMs)}`}.`;
+      return `For ${lasted}, every delivery to ${target} has failed, with ${messages(waiting)} waiting. The last error: ${withStop(error)}${next}${soFar}`;
+    },
+    remedy: ({ dropsInMs }) => ({
       advice:
-        'Check the target and its log. Once it works again, it gets the messages that still wait. If it is the wrong target, set up the delivery again with the right one.',
+        dropsInMs === undefined
+          ? 'Check the target and its log. Once it works again, it gets the messages that still wait. If it is the wrong target, set up the delivery again with the right one.'
+          : 'To save the messages, give the subscription, target or schedule a dead-letter queue now. Then check the target and its log, and redrive them once it works again.',
     }),
   },
   'group-rebalancing': {
@@ -266,7 +309,7 @@ const MOVE_DEAD_LETTERS: Remedy = {
 export const STANDING = {
   missing: { advice: 'Create it, or change the resources that refer to it.' },
   'missing-target': { advice: 'Create the target, or choose another one.' },
-  'no-consumer': { advice: 'Start its consumers, or delete it if it is no longer used.' },
+  'no-consumer': { advice: 'Start its consumers, or check why they cannot connect.' },
   'dead-letters': MOVE_DEAD_LETTERS,
   'dead-letters-growing': MOVE_DEAD_LETTERS,
   unrouted: { advice: "Subscribe or bind a queue to it, or correct the publisher's address." },
@@ -307,8 +350,10 @@ function partitionOf({ topic, partition }: PartitionName): string {
   return `partition ${partition} of '${topic}'`;
 }
 
-function warningOf({ limit, effect, inMs }: Forecast): string {
-  return inMs === 0
-    ? `The ${limit} is reached, and will ${effect} messages.`
-    : `At this pace, the ${limit} will begin to ${effect} messages in about ${formatSpan(inMs)}.`;
+/** Begins with a space. */
+function othersOf({ othersAcknowledged: count }: FactsByCode['redelivery-loop']): string {
+  if (count === undefined) return '';
+  return count === 0
+    ? ' No other message was acknowledged meanwhile.'
+    : ` Meanwhile ${messages(count)} ${count === 1 ? 'was' : 'were'} acknowledged.`;
 }

@@ -14,11 +14,21 @@ interface BaseFacts extends NamedConsumer {
   readonly group?: string | undefined;
   /** Of a client that has no lasting connection, or several, as a group's member does. */
   readonly address?: string;
+  /** The limit that the waiting messages will run into. */
+  readonly forecast?: Forecast | undefined;
 }
 
 interface BacklogFacts extends BaseFacts {
   /** The messages that are held up. */
   readonly waiting: number;
+}
+
+/** What is known about deliveries that keep coming back. A node of 0.8.0 sends none of it. */
+interface FailureFacts {
+  /** The acknowledgements meanwhile: of other messages, or by other consumers. They show which of the two is at fault. */
+  readonly othersAcknowledged?: number;
+  /** The delivery limit, if a message is dropped there. */
+  readonly droppingLimit?: number | undefined;
 }
 
 export type PartitionName = Pick<AssignedPartition, 'topic' | 'partition'>;
@@ -35,28 +45,44 @@ export interface RefusalFacts extends Omit<Refusal, 'cause'> {
   readonly cause: Refusal['cause'] | 'storage-quota' | 'queue-full';
   /** A channel that a storage quota has kept a message from. */
   readonly channel?: ChannelName | undefined;
+  /** The messages that a full queue has refused, if it has counted them. */
+  readonly count?: number | undefined;
 }
 
 /** The facts of each problem that is judged by progress. */
 export interface FactsByCode {
   /** `held`: it keeps its deliveries. `failing`: it takes them, and they come back. `unread`: it has stopped reading a log. */
-  'consumer-stalled': BacklogFacts & { readonly cause: 'held' | 'failing' | 'unread'; readonly held: number };
+  'consumer-stalled': BacklogFacts &
+    FailureFacts & {
+      readonly cause: 'held' | 'failing' | 'unread';
+      readonly held: number;
+      readonly returned?: number;
+    };
   /** `locked`: the holder of the group's lock takes no message. */
-  'group-blocked': BacklogFacts & {
-    readonly cause: 'held' | 'failing' | 'locked';
-    readonly groupTerm: string;
-    readonly deliveries: number;
-  };
+  'group-blocked': BacklogFacts &
+    FailureFacts & {
+      readonly cause: 'held' | 'failing' | 'locked';
+      readonly groupTerm: string;
+      readonly deliveries: number;
+    };
   'partition-blocked': BacklogFacts &
     PartitionName &
-    Pick<AssignedPartition, 'offset' | 'member'> & { readonly isHeld: boolean };
-  'redelivery-loop': BacklogFacts & { readonly deliveries: number };
+    Pick<AssignedPartition, 'offset' | 'member'> & {
+      readonly isHeld: boolean;
+      /** How often the member has fetched that offset again. */
+      readonly repeats?: number | undefined;
+      /** Meanwhile it has committed records in other partitions. */
+      readonly hasOtherProgress?: boolean;
+      /** Its further blocked partitions in this topic. `waiting` includes theirs. */
+      readonly further?: number;
+    };
+  'redelivery-loop': BacklogFacts & FailureFacts & { readonly deliveries: number };
   'falling-behind': BacklogFacts & {
+    /** The partition with the most lag. `consumer` and `address` are then those of its member. */
     readonly place?: PartitionName | undefined;
     readonly growthPerMinute: number;
     readonly consumedPerMinute: number;
-    readonly forecast: Forecast | undefined;
-    /** The queue's other problem that explains the growth. There is always a `forecast` then. */
+    /** The queue's other problem that explains the growth, and gets its `forecast`. */
     readonly cause?: 'group-blocked' | 'consumer-stalled' | undefined;
   };
   'messages-dropped': BaseFacts & {
@@ -67,7 +93,13 @@ export interface FactsByCode {
     readonly count: number;
   };
   'senders-refused': BaseFacts & RefusalFacts;
-  'delivery-failing': BacklogFacts & { readonly target: string; readonly error: string };
+  'delivery-failing': BacklogFacts & {
+    readonly target: string;
+    readonly error: string;
+    /** See `FailingTarget`. */
+    readonly dropsInMs?: number | undefined;
+    readonly dropped?: number;
+  };
   'group-rebalancing': BaseFacts & Pick<MemberFailure, 'host' | 'reason'>;
   'client-reconnecting': BaseFacts & ClientFailure;
 }

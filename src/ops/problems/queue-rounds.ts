@@ -3,9 +3,10 @@ import type { OpenBroker } from '../../core/broker-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { isUsersQueue, type MessageEvents } from '../../core/ports/observer.ts';
 import type { QueueSample } from '../../core/progress-types.ts';
+import { withForecast, withoutRepeats } from './causes.ts';
 import { WATCHED, WATCHED_CODES } from './codes.ts';
 import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
-import { Patience, type QueueJudge, type QueueMoment } from './judges/judge.ts';
+import { Patience, type QueueJudge, type QueueMoment, type Returns } from './judges/judge.ts';
 import { Rhythm } from './rhythm.ts';
 import { worstOf, type Rounds } from './rounds.ts';
 
@@ -34,6 +35,8 @@ interface QueueRecord {
   readonly rhythm: Rhythm;
   readonly patience: Patience;
   before: QueueMoment['before'] & Pick<QueueSample, 'lastReceiveAt'>;
+  /** At that sample, the returns of each consumer that had any. */
+  returnsByHolder: ReadonlyMap<number, number> | undefined;
   /** Undefined while the queue `isQuiet`. */
   judges: readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[] | undefined;
 }
@@ -61,9 +64,9 @@ export class QueueRounds implements Rounds {
         const id = partition.idOf('queue', name);
         const known = earlier?.get(name);
         const record = known !== undefined && known.id === id ? known : this.#newRecord(id, queue, now);
-        // What was dropped before a partition's first round may be long ago, or before a reset.
+        // What was dropped or returned before a partition's first round may be long ago, or before a reset.
         if (record !== known && earlier !== undefined)
-          record.before = { ...record.before, dropped: undefined };
+          record.before = { ...record.before, dropped: undefined, lastRefusal: undefined, returned: 0 };
         records.set(name, record);
         findings.push(...judgeQueue(record, queue, now));
         if (queue.ready > 0 && record.rhythm.isResting(now)) resting.push(queueKey(name));
@@ -83,6 +86,7 @@ export class QueueRounds implements Rounds {
       rhythm: new Rhythm(now),
       patience: new Patience(),
       before: countersOf(queue),
+      returnsByHolder: undefined,
       judges: undefined,
     };
   }
@@ -92,35 +96,47 @@ function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): reado
   const { groupTerm, before, patience } = record;
   if (groupTerm === undefined) return [];
   const { channel, inFlight, hasReceivers, delivered, lastReceiveAt } = queue;
+  const returns = takeReturns(record, queue);
   record.before = countersOf(queue);
   const wasRead = delivered !== before.delivered || lastReceiveAt !== before.lastReceiveAt;
   record.rhythm.note(hasReceivers || inFlight > 0 || wasRead, now);
   const isEmpty = isQuiet(queue);
   const judges = record.judges ?? (isEmpty ? [] : newJudges());
   record.judges = isEmpty ? undefined : judges;
-  let moment: QueueMoment = { now, queue, before, patience, groupTerm, found: [] };
+  let moment: QueueMoment = { now, queue, before, returns, patience, groupTerm, found: [] };
   for (const [code, judge] of judges) {
     const judged = judge.judge(moment);
     if (judged.length === 0) continue;
     const all = [...moment.found];
     for (const facts of judged)
       all.push({ code, subject: queueKey(channel), source: { kind: 'queue', channel }, facts });
-    moment = { ...moment, found: all.filter((one) => !isExplained(one, all)) };
+    moment = { ...moment, found: withoutRepeats(all) };
   }
-  return worstOf(moment.found);
+  return moment.found.length === 0 ? moment.found : worstOf(withForecast(moment.found, queue, now));
 }
 
-/** A consumer that is stalled on one message needs no mention of its own if that message blocks a group. */
-function isExplained({ facts }: Finding, all: readonly Finding[]): boolean {
-  if (!('held' in facts) || facts.held > 1) return false;
-  return all.some(
-    ({ code, facts: other }) => code === 'group-blocked' && other.connection === facts.connection,
-  );
+const NO_RETURNS: Returns = { count: 0, byConsumer: [] };
+
+/** A consumer without a connection is the broker itself, as for a push or a route. */
+function takeReturns(record: QueueRecord, queue: QueueSample): Returns {
+  let count = queue.returned - record.before.returned;
+  if (count === 0) return NO_RETURNS;
+  const totals = new Map<number, number>();
+  const byConsumer: Returns['byConsumer'][number][] = [];
+  for (const consumer of queue.consumers()) {
+    if (consumer.returned === 0) continue;
+    totals.set(consumer.holder, consumer.returned);
+    const added = consumer.returned - (record.returnsByHolder?.get(consumer.holder) ?? 0);
+    if (consumer.connection === undefined) count -= added;
+    else if (added > 0) byConsumer.push({ consumer, count: added });
+  }
+  record.returnsByHolder = totals;
+  return { count: Math.max(count, 0), byConsumer: byConsumer.sort((a, b) => b.count - a.count) };
 }
 
 /** There is nothing to judge in a queue without messages that has never dropped or refused one. */
-function isQuiet({ ready, inFlight, dropped, lastRefusal }: QueueSample): boolean {
-  return ready + inFlight === 0 && dropped === undefined && lastRefusal === undefined;
+function isQuiet({ ready, delayed, inFlight, dropped, lastRefusal }: QueueSample): boolean {
+  return ready + delayed + inFlight === 0 && dropped === undefined && lastRefusal === undefined;
 }
 
 function newJudges(): NonNullable<QueueRecord['judges']> {
@@ -131,6 +147,6 @@ function newJudges(): NonNullable<QueueRecord['judges']> {
 }
 
 function countersOf(queue: QueueSample): QueueRecord['before'] {
-  const { delivered, acknowledged, deadLettered, renewed, dropped, lastReceiveAt } = queue;
-  return { delivered, acknowledged, deadLettered, renewed, dropped, lastReceiveAt };
+  const { delivered, acknowledged, returned, deadLettered, dropped, lastRefusal, lastReceiveAt } = queue;
+  return { delivered, acknowledged, returned, deadLettered, dropped, lastRefusal, lastReceiveAt };
 }

@@ -28,9 +28,8 @@ it.skipIf(found === undefined)(
     await page.goto(urlOf(scene.server, 'api'));
     for (const [sentence, link, target] of [
       [/'ann' has been blocked/, 'Open the connection', /Close connection/],
-      [/'holding-app' .* holds that record/, 'Open its offsets', /Reset offsets/],
       [/'holding-app' .* holds that record/, 'Open its connections', /Close holding-app/],
-      [/keeps coming back/, 'Open its messages', /Move/],
+      [/has kept coming back/, 'Open its messages', /Move/],
     ] as const) {
       const item = page.locator('.problems li', { hasText: sentence });
       await item.getByRole('link', { name: link }).click();

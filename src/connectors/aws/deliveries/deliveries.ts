@@ -11,7 +11,13 @@ import { DELIVERY_QUEUE_KIND, DESTINATION_KIND, RULE_KIND } from '../event-model
 import { attempt, type DeliveryContext } from './attempts.ts';
 import { ensureDeliveryQueue, hasDeliveryQueue, pendingOf } from '../targets/delivery-queue.ts';
 import { isAbandoned, decidingRunAs, mayDeadLetter } from '../targets/run-as.ts';
-import { afterBlockedHost, afterQuotaRefusal, decide, type TargetCounters } from './retries.ts';
+import {
+  afterBlockedHost,
+  afterQuotaRefusal,
+  decide,
+  msUntilDropped,
+  type TargetCounters,
+} from './retries.ts';
 import type { Failure, HandOver } from '../event-model/target.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import { PausedRunAsUsers } from '../../kit/delivery/run-as-user.ts';
@@ -228,6 +234,7 @@ export class Deliveries implements RunningService {
       report: { reason: result.reason },
       error: result.error ?? result.reason,
       policy: () => decide(job, result, this.#counters),
+      dropsInMs: msUntilDropped(job, result),
     };
   }
 }

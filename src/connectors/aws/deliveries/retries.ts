@@ -66,12 +66,35 @@ export function decide(job: Job<QueueContext>, failure: Failure, counters: Targe
     handOver.target.RetryPolicy ?? {};
   if (delivery.receiveCount > MaximumRetryAttempts)
     return giveUp(job, failure, counters, 'MaximumRetryAttempts');
-  const backoffMs = Math.min(1000 * 2 ** (delivery.receiveCount - 1), DELAY_MS_MAX);
-  const delayMs = Math.max(backoffMs, failure.retryAfterMs ?? 0);
+  const delayMs = delayAfter(delivery.receiveCount, failure);
   if (expiryTime(services.clock) + delayMs - delivery.enqueuedAt > MaximumEventAgeInSeconds * 1000)
     return giveUp(job, failure, counters, 'MaximumEventAgeInSeconds');
   counters.retries++;
   return { kind: 'retry', delayMs };
+}
+
+function delayAfter(attempt: number, { retryAfterMs = 0 }: Failure): number {
+  return Math.max(Math.min(1000 * 2 ** (attempt - 1), DELAY_MS_MAX), retryAfterMs);
+}
+
+/** When `decide` will drop the message if every attempt fails like this one. Undefined if it will become a dead letter. */
+export function msUntilDropped(job: Job<QueueContext>, failure: Failure): number | undefined {
+  if (canDeadLetter(job, failure)) return undefined;
+  const { services, delivery, handOver } = job;
+  const { MaximumRetryAttempts = RETRIES_MAX, MaximumEventAgeInSeconds = EVENT_AGE_SECONDS_MAX } =
+    handOver.target.RetryPolicy ?? {};
+  const leftMs = delivery.enqueuedAt + MaximumEventAgeInSeconds * 1000 - expiryTime(services.clock);
+  let ms = 0;
+  for (
+    let attempt = delivery.receiveCount;
+    failure.isTemporary && attempt <= MaximumRetryAttempts;
+    attempt++
+  ) {
+    const next = ms + delayAfter(attempt, failure);
+    if (next > leftMs) break;
+    ms = next;
+  }
+  return ms;
 }
 
 /** `exhausted` names the limit of the retry policy that was reached. */

@@ -90,18 +90,21 @@ function readingsOf({ topics }: FetchRequest, call: Call): Reading[][] {
   return readings;
 }
 
-/** Reads with the test API's faults, and reports the deliveries. */
+/** Reads with the test API's faults, and reports the deliveries and the new positions. */
 async function readObserved(readings: readonly Reading[], request: FetchRequest, call: Call): Promise<void> {
-  const { traces, faults } = call.shared;
+  const { traces, faults, fetchPositions } = call.shared;
   const partitions = readings.flatMap((reading) => {
     const { position, pages } = reading;
     return position === undefined ? [] : { log: position.channel, from: position.offset, pages, reading };
   });
+  const noted = partitions.map(({ log, from }) => fetchPositions.ask(call.connection, log, from));
   await traces.fetching(partitions, call);
   await faults.fetch(partitions, call, {
     read: () => readUntilEnough(readings, request, call),
     refuse: ({ reading }, fault) => fail(reading, fault, call),
   });
+  for (const [i, position] of noted.entries())
+    if (position !== undefined) position.next = partitions[i]?.reading.position?.offset ?? position.asked;
   await traces.fetched(partitions, call);
 }
 

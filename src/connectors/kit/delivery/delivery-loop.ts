@@ -63,7 +63,7 @@ export class DeliveryLoop<Job> {
 
   constructor(options: DeliveryLoopOptions<Job>) {
     this.#options = options;
-    this.#failures = new TargetFailures(options.failures);
+    this.#failures = new TargetFailures(options.failures, options.clock);
     // Every running attempt listens to the signals, and the source limits the number of attempts.
     setMaxListeners(0, this.#closing.signal, this.#stopping.signal);
   }

@@ -26,6 +26,8 @@ export type Outcome =
       readonly kind: 'failed';
       readonly report?: SettleReport | undefined;
       readonly policy?: RetryPolicy;
+      /** When `policy` will drop the message if all further attempts fail; 0 = now. Absent: it will not. */
+      readonly dropsInMs?: number | undefined;
       readonly error?: string;
     }
   /** The destination has settled the messages itself, or leaves them until their leases expire. It has not seen them if `isUntried`. */

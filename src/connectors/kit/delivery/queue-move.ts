@@ -51,10 +51,13 @@ export class QueueMove {
     const { broker, clock, events, channel } = options;
     this.#options = options;
     this.#held = new HeldBatch(broker, options.consumer);
-    this.#failures = new TargetFailures({
-      events,
-      targetOf: () => targetOfQueue(channel, options.targetName()),
-    });
+    this.#failures = new TargetFailures(
+      {
+        events,
+        targetOf: () => targetOfQueue(channel, options.targetName()),
+      },
+      clock,
+    );
     this.#repeated = new RepeatedFailures(clock);
     this.#loop = new MoveLoop(clock, {
       take: (closing, max) => this.#take(closing, max, LONG_WAIT_MS),

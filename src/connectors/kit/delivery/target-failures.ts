@@ -1,3 +1,4 @@
+import type { Clock } from '../../../base/clock.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { MessageEvents } from '../../../core/ports/observer.ts';
@@ -35,10 +36,12 @@ type Entry = { -readonly [K in keyof FailingTarget]: FailingTarget[K] } & Pick<T
 /** Remembers which targets of one delivery loop have failed and not recovered. */
 export class TargetFailures<Job> {
   readonly #report: TargetReport<Job>;
+  readonly #clock: Pick<Clock, 'now'>;
   readonly #byKey = new Map<string, Entry>();
   #outage: Entry | undefined;
 
-  constructor(report: TargetReport<Job>) {
+  constructor(report: TargetReport<Job>, clock: Pick<Clock, 'now'>) {
+    this.#clock = clock;
     this.#report = report;
   }
 
@@ -52,9 +55,19 @@ export class TargetFailures<Job> {
 
   noteOutcome(job: Job, outcome: Outcome): void {
     const error = errorOf(outcome);
-    if (error !== undefined) this.#noteFailure(job, error);
-    else if (this.#byKey.size > 0 && isAccepted(outcome))
-      this.#byKey.delete(this.#report.targetOf(job).key ?? '');
+    if (error === undefined) {
+      if (this.#byKey.size > 0 && isAccepted(outcome))
+        this.#byKey.delete(this.#report.targetOf(job).key ?? '');
+      return;
+    }
+    const entry = this.#noteFailure(job, error);
+    if (entry === undefined || outcome.kind !== 'failed') return;
+    const { dropsInMs } = outcome;
+    entry.dropsAt =
+      dropsInMs === undefined
+        ? undefined
+        : Math.min(entry.dropsAt ?? Infinity, this.#clock.now() + dropsInMs);
+    if (dropsInMs === 0) entry.dropped++;
   }
 
   /** For an attempt that has failed inside the broker. */
@@ -70,16 +83,25 @@ export class TargetFailures<Job> {
       this.#outage = undefined;
       return this.#byKey.values();
     }
-    const entry = this.#outage ?? { attempts: 0, isDown: true, forget: () => (this.#outage = undefined) };
+    const entry = this.#outage ?? {
+      ...this.#untried(),
+      isDown: true,
+      forget: () => (this.#outage = undefined),
+    };
     return [(this.#outage = Object.assign(entry, outage.target, { error: cut(outage.error) }))];
   }
 
-  #noteFailure(job: Job, error: string): void {
+  #untried(): Pick<Entry, 'since' | 'attempts' | 'dropped' | 'dropsAt'> {
+    return { since: this.#clock.now(), attempts: 0, dropped: 0, dropsAt: undefined };
+  }
+
+  #noteFailure(job: Job, error: string): Entry | undefined {
     const { key = '', ...target } = this.#report.targetOf(job);
     const known = this.#byKey.get(key);
-    if (known === undefined && this.#byKey.size >= FAILING_TARGETS_MAX) return;
-    const entry = known ?? { attempts: 0, isDown: false, forget: () => this.#byKey.delete(key) };
+    if (known === undefined && this.#byKey.size >= FAILING_TARGETS_MAX) return undefined;
+    const entry = known ?? { ...this.#untried(), isDown: false, forget: () => this.#byKey.delete(key) };
     this.#byKey.set(key, Object.assign(entry, target, { error: cut(error), attempts: entry.attempts + 1 }));
+    return this.#byKey.get(key);
   }
 }
 

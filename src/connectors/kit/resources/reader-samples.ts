@@ -8,7 +8,7 @@ export interface ReaderSample {
   readonly memberCount: number;
   /** In message time; 0 = never. */
   readonly lastCommitAt: number;
-  /** The partitions in which it has an offset, and which a member is expected to read now. */
+  /** The partitions that a member is expected to read now, and in which the reader has committed or fetched. */
   readonly partitions: readonly AssignedPartition[];
 }
 
@@ -16,8 +16,14 @@ export interface AssignedPartition {
   readonly topic: string;
   readonly partition: number;
   readonly log: ChannelName;
-  /** The next record to finish. */
+  /** The next record to finish: the committed offset, or without one the offset at which the member fetches. */
   readonly offset: number;
+  /** In message time. Undefined without a commit. */
+  readonly committedAt: number | undefined;
+  /** The records from `offset` to the end of the member's last fetch, until it asks for more. 0 if that is not known. */
+  readonly inHand: number;
+  /** How often the member has fetched records again from one offset, which it has not committed past. */
+  readonly repeats: number;
   /** The later offsets that the reader has finished out of order. */
   readonly finished: number;
   /** The holder of `lease`, or else a member that is assigned the partition. */

@@ -48,11 +48,6 @@ export class QueueLeases {
     return this.#held.get(holder)?.count ?? 0;
   }
 
-  /** Undefined for a receiver that the queue has forgotten, or that got its leases from an earlier leader. */
-  receiverOf(holder: number): NamedConsumer | undefined {
-    return this.#holders.get(holder);
-  }
-
   /** When the holder got the first of its messages, if that is known. */
   heldSince(holder: number): number | undefined {
     const first = this.#held.get(holder)?.first;

@@ -1,6 +1,13 @@
 import type { ChannelName } from '../../channel-name.ts';
 import type { CoreContext } from '../../core-context.ts';
-import type { GroupHead, Holding, MessageMark, QueueSample, SampledMessage } from '../../progress-types.ts';
+import type {
+  CountedConsumer,
+  GroupHead,
+  Holding,
+  MessageMark,
+  QueueSample,
+  SampledMessage,
+} from '../../progress-types.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import type { NamedConsumer } from '../../waiting-types.ts';
 import { messageIn } from '../reports/reporting.ts';
@@ -9,18 +16,19 @@ import type { GroupedQueue } from '../state/grouped-queue.ts';
 import type { Queue } from '../state/queue.ts';
 import { State } from '../state/message-table.ts';
 import { groupIdOf } from './groups.ts';
-import { EXAMINED_MAX, QueueLeases } from './queue-leases.ts';
+import { EXAMINED_MAX } from './queue-leases.ts';
 
 /** Most ordered groups in one sample. */
 const GROUP_HEADS_MAX = 1_000;
+/** The search for retries looks at this many delayed messages from each end of their list. */
+const DELAYED_EXAMINED_MAX = 2_000;
 const NONE: readonly never[] = [];
 
 interface Tally {
   count: number;
-  firstSlot: number;
-  firstSequence: number;
-  lastSequence: number;
-  sequenceSum: number;
+  unpassed: number;
+  first: number;
+  last: number;
 }
 
 /** Reads a queue's counters and looks once at each lease. It changes nothing. See `OpenBroker.sampleQueue`. */
@@ -28,12 +36,13 @@ export class LiveQueueSample implements QueueSample {
   readonly channel: ChannelName;
   readonly settings: QueueSettings;
   readonly ready: number;
+  readonly delayed: number;
   readonly inFlight: number;
   readonly limited: QueueSample['limited'];
   readonly delivered: number;
   readonly acknowledged: number;
   readonly deadLettered: number;
-  readonly renewed: number;
+  readonly returned: number;
   readonly dropped: QueueSample['dropped'];
   readonly lastRefusal: QueueSample['lastRefusal'];
   readonly hasReceivers: boolean;
@@ -41,9 +50,9 @@ export class LiveQueueSample implements QueueSample {
   holdings: readonly Holding[] = NONE;
   groupHeads: readonly GroupHead[] = NONE;
   mostDelivered: SampledMessage | undefined;
+  repeated = 0;
   readonly #core: CoreContext;
   readonly #queue: GroupedQueue;
-  #leases: QueueLeases | undefined;
 
   constructor(core: CoreContext, queue: GroupedQueue) {
     this.#core = core;
@@ -51,29 +60,35 @@ export class LiveQueueSample implements QueueSample {
     this.channel = queue.base.name;
     this.settings = queue.settings;
     this.ready = queue.ready;
+    this.delayed = queue.delayed.count;
     this.inFlight = queue.inFlight.size;
     this.limited = queue.limited;
     this.delivered = queue.delivered;
     this.acknowledged = queue.acknowledged;
     this.deadLettered = queue.deadLettered;
-    this.renewed = queue.renewed;
+    this.returned = queue.returned;
     this.dropped = queue.dropped && new Map(queue.dropped);
     this.lastRefusal = queue.lastRefusal;
     const lockUsers = queue.locks === undefined ? 0 : queue.locks.acquirers.size + queue.locks.held.size;
     this.hasReceivers = queue.consumers.length + queue.waiters.size + lockUsers > 0;
     this.lastReceiveAt = queue.lastReceiveAt;
-    if (this.inFlight + (queue.locks?.held.size ?? 0) === 0) {
-      // Look at the first ready message too. A message that crashes its consumer spends most of its time waiting for the
-      // next consumer.
-      const { head = -1 } = queue.base.lists.find((list) => list.head >= 0) ?? {};
-      if (head >= 0 && core.queues.table.count(head) > 0)
-        this.mostDelivered = this.#mostDeliveredAmong([head]);
-      return;
-    }
-    const slots = queue.inFlight.sample(EXAMINED_MAX);
-    this.holdings = this.#holdingsAmong(slots);
-    this.mostDelivered = this.#mostDeliveredAmong(slots);
+    if (this.ready + this.delayed + this.inFlight === 0) return;
+    const leased = queue.inFlight.sample(EXAMINED_MAX);
+    const slots = [...leased, ...this.#retries()];
+    this.holdings = this.#holdingsAmong(leased);
     if (queue.members.size > 1) this.groupHeads = this.#groupHeadsAmong(slots);
+    // A message that crashes its consumer spends most of its time at the front, waiting for the next consumer.
+    const { head = -1 } = queue.base.lists.find((list) => list.head >= 0) ?? {};
+    if (head >= 0 && core.queues.table.count(head) > 0) slots.push(head);
+    this.#countDeliveries(slots);
+  }
+
+  consumers(): Iterable<CountedConsumer> {
+    return this.#queue.receivers?.allCounts() ?? NONE;
+  }
+
+  countsOf(holder: number): CountedConsumer | undefined {
+    return this.#queue.receivers?.countsOf(holder);
   }
 
   find({ slot, enqueuedAt }: MessageMark): SampledMessage | undefined {
@@ -88,7 +103,7 @@ export class LiveQueueSample implements QueueSample {
   holderOf({ slot, lease }: SampledMessage): NamedConsumer | undefined {
     const { lock } = this.#core.queues.queueOf(slot);
     if (lock !== undefined || lease === undefined) return lock?.holder;
-    return (this.#leases ??= new QueueLeases(this.#core, this.#queue)).receiverOf(lease.holder);
+    return this.countsOf(lease.holder);
   }
 
   namesOf({ slot }: SampledMessage): ReturnType<QueueSample['namesOf']> {
@@ -101,8 +116,31 @@ export class LiveQueueSample implements QueueSample {
     };
   }
 
+  attributeOf({ slot }: SampledMessage, name: string): string | undefined {
+    const message = messageIn(this.#core, slot);
+    return message && this.#core.events.viewOf(this.channel).contentOf(message).attributes.get(name);
+  }
+
   oldestEnqueuedAt(): number {
     return oldestEnqueuedAt(this.#queue, this.#core.queues.table);
+  }
+
+  /** The delayed messages that have been delivered, and will be again. */
+  #retries(): ReadonlySet<number> {
+    const { queues } = this.#core;
+    const { table } = queues;
+    const { delayed, returned } = this.#queue;
+    const retries = new Set<number>();
+    const steps = returned === 0 ? 0 : Math.min(Math.ceil(delayed.count / 2), DELAYED_EXAMINED_MAX);
+    let early = delayed.head;
+    let late = delayed.tail;
+    for (let step = 0; step < steps; step++) {
+      for (const slot of [early, late])
+        if (table.count(slot) > 0 && !queues.isParked(slot)) retries.add(slot);
+      early = table.next(early);
+      late = table.chunk(late).prev[table.index(late)] as number;
+    }
+    return retries;
   }
 
   #holdingsAmong(slots: readonly number[]): Holding[] {
@@ -111,40 +149,34 @@ export class LiveQueueSample implements QueueSample {
     for (const slot of slots) {
       if (this.#hasDeadline(slot)) continue;
       const sequence = table.sequence(slot);
-      let tally = tallies.get(table.holder(slot));
-      if (tally === undefined) {
-        tally = { count: 0, firstSlot: slot, firstSequence: sequence, lastSequence: 0, sequenceSum: 0 };
-        tallies.set(table.holder(slot), tally);
-      }
+      const holder = table.holder(slot);
+      let tally = tallies.get(holder);
+      if (tally === undefined)
+        tallies.set(holder, (tally = { count: 0, unpassed: 0, first: slot, last: slot }));
       tally.count++;
-      tally.sequenceSum += sequence;
-      tally.lastSequence = Math.max(tally.lastSequence, sequence);
-      if (sequence >= tally.firstSequence) continue;
-      tally.firstSlot = slot;
-      tally.firstSequence = sequence;
+      if (sequence > (this.countsOf(holder)?.highestAcknowledged ?? 0)) tally.unpassed++;
+      if (sequence < table.sequence(tally.first)) tally.first = slot;
+      if (sequence > table.sequence(tally.last)) tally.last = slot;
     }
-    return Array.from(tallies, ([holder, { count, firstSlot, lastSequence, sequenceSum }]) => ({
+    return Array.from(tallies, ([holder, { count, unpassed, first, last }]) => ({
       holder,
       count,
-      first: this.#messageAt(firstSlot),
-      lastSequence,
-      sequenceSum,
+      unpassed,
+      first: this.#messageAt(first),
+      last: this.#messageAt(last),
     }));
   }
 
-  /**
-   * The message with the most deliveries, apart from postponed messages. In a tie the oldest wins, because the later
-   * messages of an ordered batch are requeued with the oldest.
-   */
-  #mostDeliveredAmong(slots: readonly number[]): SampledMessage | undefined {
+  /** In a tie the oldest message wins, because the later messages of an ordered batch are requeued with the oldest. */
+  #countDeliveries(slots: readonly number[]): void {
     const { table } = this.#core.queues;
     let most = -1;
     for (const slot of slots) {
+      if (table.count(slot) > 1 || table.state(slot) !== State.inFlight) this.repeated++;
       const lead = most < 0 ? 1 : table.count(slot) - table.count(most);
-      const isAhead = lead > 0 || (lead === 0 && table.sequence(slot) < table.sequence(most));
-      if (isAhead && !this.#wasPostponed(slot)) most = slot;
+      if (lead > 0 || (lead === 0 && table.sequence(slot) < table.sequence(most))) most = slot;
     }
-    return most < 0 ? undefined : this.#messageAt(most);
+    if (most >= 0) this.mostDelivered = this.#messageAt(most);
   }
 
   #groupHeadsAmong(slots: readonly number[]): GroupHead[] {
@@ -153,19 +185,19 @@ export class LiveQueueSample implements QueueSample {
     const heads = new Map<Queue, number>();
     for (const slot of slots) {
       const group = queues.queueOf(slot);
-      if (!group.isGroup || !group.isOrdered || group.ready + group.inFlight < 2) continue;
+      if (!group.isGroup || !group.isOrdered || group.ready + group.inFlight + group.held < 2) continue;
       if (table.count(slot) === 1 && this.#hasDeadline(slot)) continue;
       const head = heads.get(group);
       if (head === undefined || table.sequence(slot) < table.sequence(head)) heads.set(group, slot);
     }
     for (const { group } of this.#queue.locks?.held ?? [])
-      if (group.inFlight === 0 && group.front >= 0) heads.set(group, group.front);
+      if (group.inFlight + group.held === 0 && group.front >= 0) heads.set(group, group.front);
     return [...heads]
       .sort(([, a], [, b]) => table.sequence(a) - table.sequence(b))
       .slice(0, GROUP_HEADS_MAX)
-      .map(([{ ready, inFlight, lock }, slot]) => ({
+      .map(([{ ready, inFlight, held, lock }, slot]) => ({
         message: this.#messageAt(slot),
-        waiting: ready + Math.max(inFlight - 1, 0),
+        waiting: ready + Math.max(inFlight + held - 1, 0),
         lockEndsAt: lock?.endsAt,
       }));
   }
@@ -180,7 +212,6 @@ export class LiveQueueSample implements QueueSample {
       deliveries: table.count(slot),
       receives: table.receives(slot),
       deliveryLimit: ownLimit > 0 ? ownLimit : (this.settings.deadLetter?.maxReceiveCount ?? 0),
-      wasPostponed: this.#wasPostponed(slot),
       lease:
         table.state(slot) === State.inFlight
           ? { holder: table.holder(slot), hasDeadline: this.#hasDeadline(slot) }
@@ -193,15 +224,5 @@ export class LiveQueueSample implements QueueSample {
     const { queues } = this.#core;
     if (queues.deadlines.of(slot) !== undefined) return true;
     return this.#queue.locks !== undefined && queues.queueOf(slot).lock !== undefined;
-  }
-
-  /**
-   * Whether the message was requeued with a delay. Such a delay ends after the first delivery, whereas a sender's delay ends
-   * before it.
-   */
-  #wasPostponed(slot: number): boolean {
-    const { table } = this.#core.queues;
-    const delayedTo = table.extras.size > 0 ? (table.extras.get(slot)?.delayedTo ?? 0) : 0;
-    return delayedTo > table.enqueuedAt(slot) + (table.chunk(slot).firstReceived[table.index(slot)] ?? 0);
   }
 }

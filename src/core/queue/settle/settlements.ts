@@ -287,7 +287,6 @@ export class Settlements {
       jumpEnd !== undefined && slots.every((slot) => (store.deadlines.of(slot) ?? 0) > jumpEnd);
     const leaseEndsAt = leaseMs > 0 ? (outlastsJump ? jumpEnd : clock.now()) + leaseMs : 0;
     for (const slot of slots) store.extend(slot, leaseEndsAt);
-    groupedQueue.renewed += slots.length;
     this.#overdue.forget(slots);
     noteRenewed(groupedQueue, slots);
     this.#effects.extend(

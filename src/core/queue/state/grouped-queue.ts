@@ -142,8 +142,6 @@ export class GroupedQueue extends MeteredChannel {
   returned = 0;
   expired = 0;
   deadLettered = 0;
-  /** The number of lease extensions. It tells a long job from a stalled job. */
-  renewed = 0;
   /** Undefined until its first drop. */
   dropped: Map<DropReason, number> | undefined;
   /** See `QueueSample.lastRefusal`. */

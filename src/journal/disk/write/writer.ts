@@ -42,7 +42,7 @@ export interface WriterOptions {
   readonly clock: Clock;
   readonly log: Log;
   /** Called when a write fails. */
-  readonly onFailed: () => void;
+  readonly onFailed: (error: unknown) => void;
 }
 
 /**
@@ -226,7 +226,7 @@ export class Writer implements BatchSource {
     const stall = asUnavailable(error);
     this.#stall = stall;
     this.#refusal = stall;
-    this.#options.onFailed();
+    this.#options.onFailed(error);
     if (fatal) {
       this.#state = 'failed';
       this.#options.log.error(

@@ -1,12 +1,13 @@
 import type { GroupHead } from '../../../core/progress-types.ts';
+import type { NamedConsumer } from '../../../core/waiting-types.ts';
 import type { FactsByCode } from '../findings.ts';
+import { Failures } from './failures.ts';
 import {
+  clientFailingOn,
   clientHolding,
+  FAILING_DELIVERIES,
   GAP_MS_MAX,
-  hasFinished,
-  isFailing,
-  isSpinning,
-  PATIENCE_MS,
+  hasComeBack,
   type QueueJudge,
   type QueueMoment,
 } from './judge.ts';
@@ -16,14 +17,15 @@ type Facts = FactsByCode['group-blocked'];
 interface Observation {
   readonly head: GroupHead;
   readonly seenAt: number;
-  /** Since when the message has been first in its group, without a renewal. */
-  readonly since: number;
-  /** Since when it has been in its current delivery, or has waited for the next one. */
+  /** Since when the message has been in its current delivery, or has waited for the next one. */
   readonly unchangedSince: number;
   /** The end of the group's lock at that time. */
   readonly firstLockEnd: number | undefined;
-  /** What was found at `seenAt`. */
-  facts?: Facts | undefined;
+  /** The queue's count when the message was first seen. */
+  readonly acknowledged: number;
+  readonly failures: Failures;
+  /** Who has had the message last. Undefined if that is the broker. */
+  readonly client: NamedConsumer | undefined;
 }
 
 /** Finds ordered groups whose first message does not get finished. */
@@ -32,70 +34,79 @@ export class BlockedGroups implements QueueJudge<Facts> {
   #bySequence: ReadonlyMap<number, Observation> | undefined;
 
   judge(moment: QueueMoment): readonly Facts[] {
-    const { now, queue, patience } = moment;
+    const { now, queue, before, patience } = moment;
     if (queue.groupHeads.length === 0 && this.#bySequence === undefined) return [];
-    const current = queue.groupHeads.map((head) => this.#observe(head, moment));
-    const bySequence = new Map(current.map((one) => [one.head.message.sequence, one]));
-    const between: Facts[] = [];
+    const bySequence = new Map(
+      queue.groupHeads.map((head) => [head.message.sequence, this.#observe(head, moment)]),
+    );
     for (const [sequence, last] of this.#bySequence ?? []) {
       if (bySequence.has(sequence)) continue;
       const { message } = last.head;
       const waiting = queue.find(message);
       if (waiting?.sequence === sequence) {
-        if (now - last.seenAt > GAP_MS_MAX) continue;
-        bySequence.set(sequence, last);
         // A failing message blocks its group between two deliveries too.
-        if (last.facts?.cause === 'failing' && isFailing(waiting)) between.push(last.facts);
-      } else if (last.seenAt > last.unchangedSince && message.lease?.hasDeadline === false) {
-        if (hasFinished(moment, message.lease.holder)) patience.noteFinished(now - last.unchangedSince, now);
-      }
+        const head = { ...last.head, message: waiting, lockEndsAt: undefined };
+        if (now - last.seenAt <= GAP_MS_MAX)
+          bySequence.set(sequence, { ...this.#observe(head, moment), seenAt: last.seenAt });
+      } else if (
+        last.seenAt > last.unchangedSince &&
+        message.lease?.hasDeadline === false &&
+        queue.acknowledged > before.acknowledged
+      )
+        patience.noteFinished(now - last.unchangedSince, now);
     }
     this.#bySequence = bySequence.size === 0 ? undefined : bySequence;
-    return [...current.flatMap((one) => (one.facts = factsOf(one, moment)) ?? []), ...between];
+    return [...bySequence.values()].flatMap((one) => factsOf(one, moment) ?? []);
   }
 
-  #observe(head: GroupHead, { now, queue, before }: QueueMoment): Observation {
+  #observe(head: GroupHead, moment: QueueMoment): Observation {
+    const { now, queue } = moment;
     const { message, lockEndsAt } = head;
     const last = this.#bySequence?.get(message.sequence);
-    const fresh = { head, seenAt: now, since: now, unchangedSince: now, firstLockEnd: lockEndsAt };
-    if (last === undefined) return fresh;
+    const client =
+      message.lease !== undefined || lockEndsAt !== undefined
+        ? clientHolding(queue, message)
+        : (last?.client ?? clientFailingOn(moment, message));
+    const changed = { head, client, seenAt: now, unchangedSince: now, firstLockEnd: lockEndsAt };
+    if (last === undefined)
+      return { ...changed, acknowledged: queue.acknowledged, failures: new Failures(1, now) };
     const earlier = last.head.message;
-    const isUnchanged =
-      earlier.deliveries === message.deliveries && earlier.lease?.holder === message.lease?.holder;
-    // Renewals are counted for the whole queue. Any of them may stand for a long job, or for the delay of a retry.
-    const mayBeMeant = isUnchanged
-      ? queue.renewed !== before.renewed || lockEndsAt !== last.head.lockEndsAt
-      : queue.renewed !== before.renewed && !isSpinning(earlier, message, now - last.seenAt);
-    if (mayBeMeant && message.lease?.hasDeadline === true) return fresh;
-    return isUnchanged ? { ...last, head, seenAt: now } : { ...fresh, since: last.since };
+    const isBack = hasComeBack(earlier, message, moment);
+    last.failures.note(Number(isBack), now);
+    const isUnchanged = !isBack && earlier.lease?.holder === message.lease?.holder;
+    return isUnchanged ? { ...last, head, client, seenAt: now } : { ...last, ...changed };
   }
 }
 
 function factsOf(observation: Observation, moment: QueueMoment): Facts | undefined {
   const { queue, groupTerm } = moment;
-  const { message, waiting } = observation.head;
+  const {
+    head: { message, waiting },
+    client,
+    failures,
+    unchangedSince,
+    acknowledged,
+  } = observation;
   const cause = causeOf(observation, moment);
-  const client = cause && clientHolding(queue, message);
   if (cause === undefined || client === undefined) return undefined;
-  const since = cause === 'failing' ? observation.since : observation.unchangedSince;
   return {
     ...client,
     ...queue.namesOf(message),
     cause,
-    since,
+    since: cause === 'failing' ? failures.since : unchangedSince,
     waiting,
     groupTerm,
     deliveries: message.deliveries,
+    othersAcknowledged: queue.acknowledged - acknowledged,
   };
 }
 
 function causeOf(
-  { head: { message }, since, unchangedSince, firstLockEnd = Infinity }: Observation,
+  { head: { message }, failures, unchangedSince, firstLockEnd = Infinity }: Observation,
   { now, patience }: QueueMoment,
 ): Facts['cause'] | undefined {
-  if (message.lease === undefined)
-    return now > firstLockEnd && patience.isOver(unchangedSince, now) ? 'locked' : undefined;
-  if (!message.lease.hasDeadline && patience.isOver(unchangedSince, now)) return 'held';
-  // It must have come back during the observation, or its current delivery may be the one that succeeds.
-  return isFailing(message) && unchangedSince > since && now - since >= PATIENCE_MS ? 'failing' : undefined;
+  if (message.deliveries >= FAILING_DELIVERIES && failures.isProblem(now)) return 'failing';
+  if (!patience.isOver(unchangedSince, now)) return undefined;
+  if (message.lease === undefined) return now > firstLockEnd ? 'locked' : undefined;
+  return message.lease.hasDeadline ? undefined : 'held';
 }

@@ -42,7 +42,10 @@ export class QueueDrops implements QueueJudge<Facts> {
     const isBehind = queue.ready > 0 && queue.acknowledged !== before.acknowledged;
     const found: Facts[] = [];
     for (const [reason, total] of queue.dropped ?? []) {
-      const counts = IS_PROBLEM[reason] === 'always' || (IS_PROBLEM[reason] === 'behind' && isBehind);
+      // A message that the queue has refused was never in it, and belongs to `senders-refused`.
+      const isRefusal = reason === 'queue-full' && queue.lastRefusal !== before.lastRefusal;
+      const counts =
+        !isRefusal && (IS_PROBLEM[reason] === 'always' || (IS_PROBLEM[reason] === 'behind' && isBehind));
       const run = extended(
         this.#runs?.get(reason),
         counts ? total - (before.dropped?.get(reason) ?? 0) : 0,
@@ -105,10 +108,16 @@ export class SubscriberDrops implements SubscriberJudge<Facts> {
 export class OtherDrops implements NodeJudge<Facts> {
   readonly #runs = new Map<string, Run & { readonly drop: NotedDrop }>();
 
-  judge({ now, drops }: NodeMoment): readonly Placed<Facts>[] {
+  judge({ now, drops, failingTargets }: NodeMoment): readonly Placed<Facts>[] {
     for (const [key, run] of this.#runs) if (extended(run, 0, now) === undefined) this.#runs.delete(key);
     const namesSubscriber = [...drops.values()].some(({ subscriber }) => subscriber !== undefined);
+    const dropping = new Set(
+      failingTargets.flatMap(({ place, dropped }) => (dropped > 0 ? place.channel : [])),
+    );
     for (const [key, drop] of drops) {
+      // `delivery-failing` counts these, and names their target.
+      if (drop.reason === 'delivery-failed' && drop.place !== undefined && dropping.has(drop.place.channel))
+        continue;
       // MQTT notes a slow subscriber at its connection, and counts the same drop again without the name.
       if (namesSubscriber && drop.reason === 'slow-subscriber' && drop.subscriber === undefined) continue;
       const known = this.#runs.get(key);

@@ -4,6 +4,9 @@ import { GAP_MS_MAX, PATIENCE_MS, type NodeJudge, type NodeMoment, type Placed }
 
 type Facts = FactsByCode['delivery-failing'];
 
+/** A target is reported without the usual patience if its first message will be dropped within this time. */
+const URGENT_MS = 600_000;
+
 interface Run {
   readonly since: number;
   /** The last sample before which an attempt has failed. */
@@ -13,14 +16,14 @@ interface Run {
 
 /**
  * Finds the targets that fail, and fail again a minute later, and have accepted nothing in between. The problem outlasts a long back-off,
- * as long as messages wait for the target.
+ * as long as messages wait for the target. If their retries will end soon, the second failure is enough.
  */
 export class FailingDeliveries implements NodeJudge<Facts> {
   readonly #runs = new WeakMap<FailingTarget, Run>();
 
   judge({ now, failingTargets, depthOf }: NodeMoment): readonly Placed<Facts>[] {
     return failingTargets.flatMap((failing) => {
-      const { place, name: target, error, attempts, isDown } = failing;
+      const { place, name: target, error, attempts, isDown, dropsAt, dropped } = failing;
       const waiting = depthOf(failing.queue);
       const { since, ...before } = this.#runs.get(failing) ?? { since: now, lastAt: now, attempts };
       const lastAt = isDown || attempts > before.attempts ? now : before.lastAt;
@@ -30,7 +33,11 @@ export class FailingDeliveries implements NodeJudge<Facts> {
       }
       this.#runs.set(failing, { since, lastAt, attempts });
       const keepsFailing = now - since >= PATIENCE_MS && lastAt - since >= GAP_MS_MAX;
-      return keepsFailing ? { place, facts: { target, error, waiting, since } } : [];
+      const isUrgent = dropped > 0 || (attempts > 1 && (dropsAt ?? Infinity) - now <= URGENT_MS);
+      const dropsInMs = dropsAt === undefined ? undefined : Math.max(dropsAt - now, 0);
+      return keepsFailing || isUrgent
+        ? { place, facts: { target, error, waiting, since: failing.since, dropsInMs, dropped } }
+        : [];
     });
   }
 }

@@ -1,95 +1,24 @@
-import type { DeadLetterReason, QueueSettings } from '../../../core/queue-types.ts';
 import type { FactsByCode, Finding, Forecast } from '../findings.ts';
-import {
-  PATIENCE_MS,
-  type PartitionJudge,
-  type PartitionMoment,
-  type QueueJudge,
-  type QueueMoment,
-  type SubscriberJudge,
-  type SubscriberMoment,
+import { ageLimits, earliest, effectOf, logLimits, msToLength } from '../forecasts.ts';
+import type {
+  PartitionMoment,
+  QueueJudge,
+  QueueMoment,
+  SubscriberJudge,
+  SubscriberMoment,
+  TopicJudge,
 } from './judge.ts';
+import { Trend, type Growth } from './trend.ts';
 
 type Facts = FactsByCode['falling-behind'];
 
-/** The backlog must have grown in each of this many periods, which together last `PATIENCE_MS`. */
-const PERIODS = 3;
 /** A backlog that takes less time to consume is no problem, however it grows, unless a limit is as near as `NEAR_MS`. */
 const BACKLOG_MS_MIN = 60_000;
 const NEAR_MS = 600_000;
-/** The growth must be this many standard deviations of what random arrivals and departures would give. */
-const DEVIATIONS_MIN = 3;
-/** A backlog is shrinking once it has fallen this many times as far as in any dip that it has recovered from. */
-const DIP_FACTOR = 2;
 /** A stall or a block explains a growth if it holds up this share of it. */
 const EXPLAINED_SHARE_MIN = 0.5;
 const OBSTACLES = ['group-blocked', 'consumer-stalled'] as const;
 const MINUTE_MS = 60_000;
-
-interface Point {
-  readonly at: number;
-  readonly backlog: number;
-  /** A running total. */
-  readonly consumed: number;
-}
-
-/** Messages for each millisecond. */
-interface Pace {
-  readonly since: number;
-  /** The backlog at `since`. */
-  readonly firstBacklog: number;
-  readonly growth: number;
-  readonly consumed: number;
-}
-
-/** Tells a backlog that has begun to shrink from one that grows in bursts, with a dip after each. */
-class Peak {
-  #backlog = 0;
-  #dip = 0;
-  #recoveredDip = 0;
-
-  /** Must see every sample. */
-  isShrinkingAt(backlog: number): boolean {
-    if (backlog > this.#backlog) {
-      this.#backlog = backlog;
-      this.#recoveredDip = Math.max(this.#recoveredDip, this.#dip);
-      this.#dip = 0;
-    }
-    const fall = this.#backlog - backlog;
-    this.#dip = Math.max(this.#dip, fall);
-    return fall > DIP_FACTOR * this.#recoveredDip;
-  }
-}
-
-/** The last few points of a backlog that has grown all the time while it was consumed. */
-class Trend {
-  #points: Point[] = [];
-  #start: Point | undefined;
-  #peak = new Peak();
-
-  /** Undefined unless the backlog grows steadily, and by more than chance. */
-  paceAt(point: Point): Pace | undefined {
-    const last = this.#points.at(-1);
-    if (last === undefined || point.backlog === 0 || point.at - last.at >= PATIENCE_MS / PERIODS) {
-      const isRising = last !== undefined && point.backlog > last.backlog && point.consumed > last.consumed;
-      this.#points = isRising ? [...this.#points.slice(-PERIODS), point] : [point];
-      if (!isRising) {
-        this.#start = point;
-        this.#peak = new Peak();
-      }
-    }
-    if (this.#peak.isShrinkingAt(point.backlog)) return undefined;
-    const start = this.#start;
-    const first = this.#points[0];
-    const newest = this.#points[PERIODS];
-    if (start === undefined || first === undefined || newest === undefined) return undefined;
-    const growth = newest.backlog - first.backlog;
-    const consumed = newest.consumed - first.consumed;
-    if (growth < DEVIATIONS_MIN * Math.sqrt(growth + 2 * consumed)) return undefined;
-    const ms = newest.at - first.at;
-    return { since: start.at, firstBacklog: start.backlog, growth: growth / ms, consumed: consumed / ms };
-  }
-}
 
 /**
  * Finds that a queue's consumers work, but more slowly than its senders. A growth that a stall or a block explains is reported only
@@ -126,12 +55,7 @@ export class QueueFallingBehind implements QueueJudge<Facts> {
     ];
     const facts = factsOf(ready, pace, [
       ...(limited.ready === ready ? lengthLimits : []),
-      {
-        limit: 'time to live',
-        effect: effectOf(settings, 'expired'),
-        inMs: msToAge(settings.messageTtlMs, ageMs, agingPace),
-      },
-      { limit: 'retention', effect: 'drop', inMs: msToAge(settings.retentionMs, ageMs, agingPace) },
+      ...ageLimits(settings, ageMs, agingPace),
     ]);
     if (facts === undefined || (cause !== undefined && facts.forecast === undefined)) return [];
     return [{ ...facts, cause }];
@@ -146,14 +70,88 @@ function obstacleBehind(growth: number, found: readonly Finding[]): Facts['cause
   });
 }
 
-/** The same for a reader in one partition. A blocked partition has no trend, because nothing is consumed there. */
-export class PartitionFallingBehind implements PartitionJudge<Facts> {
-  readonly #trend = new Trend();
+/** A reader in one topic, at the first sample after a commit. */
+interface Commit {
+  readonly at: number;
+  readonly position: number;
+  readonly lag: number;
+}
 
-  async judge(moment: PartitionMoment): Promise<Facts | undefined> {
-    const { topic, partition, offset, finished } = moment.partition;
-    const facts = await judgeLag(this.#trend, offset + finished, moment);
-    return facts && { ...facts, place: { topic, partition } };
+/**
+ * The same for a reader in one topic. Some clients commit only when they have finished all that they have fetched, and their lag grows until
+ * then however fast they are. So a batch counts as consumed at the pace of the batch before. Without such a pace, the reader is known to be
+ * too slow once more records have arrived during the batch than it has.
+ */
+export class TopicFallingBehind implements TopicJudge<Facts> {
+  #trend = new Trend();
+  #partitions = 0;
+  #commit: Commit | undefined;
+  /** Records for each millisecond. Undefined unless records were waiting all the time between the last two commits. */
+  #capacity: number | undefined;
+  /** The records in hand, and the topic's end when they were first seen. */
+  #batch = { inHand: 0, end: 0 };
+  /** What the trend has been given beyond the lag, so that a large commit does not look like a recovery. */
+  #surplus = 0;
+  #reportedBacklog: number | undefined;
+
+  async judge(moments: readonly PartitionMoment[], now: number): Promise<Facts | undefined> {
+    const sum = (read: (moment: PartitionMoment) => number): number =>
+      moments.reduce((total, one) => total + read(one), 0);
+    const lag = sum((one) => one.lag);
+    const position = sum(({ partition }) => partition.offset + partition.finished);
+    const inHand = sum(({ partition }) => partition.inHand);
+    if (moments.length !== this.#partitions) this.#restart(moments.length);
+    if (inHand !== this.#batch.inHand) this.#batch = { inHand, end: position + lag };
+    const hasMoved = position !== this.#commit?.position;
+    if (hasMoved)
+      this.#noteCommit({
+        at: Math.max(...moments.map(({ partition }) => partition.committedAt ?? 0)) || now,
+        position,
+        lag,
+      });
+    const assumed = hasMoved
+      ? 0
+      : Math.min(inHand, (this.#capacity ?? 0) * (now - (this.#commit?.at ?? now)));
+    const backlog = lag - assumed + this.#surplus;
+    const pace = this.#trend.paceAt({
+      at: now,
+      backlog,
+      consumed: position + assumed,
+      isInBatch: inHand > 0,
+    });
+    const isKnown = hasMoved || this.#capacity !== undefined || position + lag - this.#batch.end >= inHand;
+    this.#reportedBacklog = pace !== undefined && isKnown ? backlog : undefined;
+    if (pace === undefined) this.#surplus = 0;
+    if (pace === undefined || !isKnown) return undefined;
+    const worst = moments.reduce((most, one) => (one.lag > most.lag ? one : most));
+    const share = worst.lag / lag;
+    const facts = factsOf(
+      lag,
+      pace,
+      await limitsOf(worst, { ...pace, growth: share * pace.growth, consumed: share * pace.consumed }),
+    );
+    const { topic, partition, member } = worst.partition;
+    return (
+      facts && { ...facts, place: { topic, partition }, consumer: member.clientId, address: member.host }
+    );
+  }
+
+  /** Sums over different partitions cannot be compared. */
+  #restart(partitions: number): void {
+    this.#partitions = partitions;
+    this.#trend = new Trend();
+    this.#commit = this.#capacity = this.#reportedBacklog = undefined;
+  }
+
+  #noteCommit(commit: Commit): void {
+    const earlier = this.#commit;
+    this.#commit = commit;
+    if (earlier === undefined) return;
+    const finished = commit.position - earlier.position;
+    if (this.#capacity === undefined && this.#reportedBacklog !== undefined && commit.lag > earlier.lag)
+      this.#surplus = Math.max(this.#surplus, this.#reportedBacklog + 1 - commit.lag);
+    const wasBusy = finished > 0 && finished <= earlier.lag && commit.lag > 0 && commit.at > earlier.at;
+    this.#capacity = wasBusy ? finished / (commit.at - earlier.at) : undefined;
   }
 }
 
@@ -162,35 +160,22 @@ export class SubscriberFallingBehind implements SubscriberJudge<Facts> {
   readonly #trend = new Trend();
 
   async judge(moment: SubscriberMoment): Promise<Facts | undefined> {
-    const { consumer, connection, nextSequence, missed } = moment.subscriber;
-    const facts = await judgeLag(this.#trend, nextSequence - missed, moment);
+    const { now, lag, subscriber } = moment;
+    const { consumer, connection, nextSequence, missed } = subscriber;
+    const pace = this.#trend.paceAt({ at: now, backlog: lag, consumed: nextSequence - missed });
+    const facts = pace && factsOf(lag, pace, await limitsOf(moment, pace));
     return facts && { ...facts, consumer, connection };
   }
 }
 
-async function judgeLag(
-  trend: Trend,
-  consumed: number,
-  moment: PartitionMoment | SubscriberMoment,
-): Promise<Facts | undefined> {
+async function limitsOf(moment: PartitionMoment | SubscriberMoment, pace: Growth): Promise<Forecast[]> {
   const { now, log, lag } = moment;
-  const pace = trend.paceAt({ at: now, backlog: lag, consumed });
-  if (pace === undefined) return undefined;
-  const { retentionMs, retentionCount, retentionBytes } = log.settings;
-  const ageMs = retentionMs > 0 ? now - ((await moment.nextRecord())?.storedAt ?? now) : 0;
-  return factsOf(lag, pace, [
-    { limit: 'retention', effect: 'drop', inMs: msToAge(retentionMs, ageMs, pace) },
-    { limit: 'length limit', effect: 'drop', inMs: msToLength(retentionCount, lag, pace) },
-    {
-      limit: 'size limit',
-      effect: 'drop',
-      inMs: msToLength((retentionBytes * log.events) / log.bytes, lag, pace),
-    },
-  ]);
+  const ageMs = log.settings.retentionMs > 0 ? now - ((await moment.nextRecord())?.storedAt ?? now) : 0;
+  return logLimits(log, lag, ageMs, pace);
 }
 
-function factsOf(backlog: number, pace: Pace, forecasts: readonly Forecast[]): Facts | undefined {
-  const [forecast] = forecasts.filter(({ inMs }) => Number.isFinite(inMs)).sort((a, b) => a.inMs - b.inMs);
+function factsOf(backlog: number, pace: Growth, forecasts: readonly Forecast[]): Facts | undefined {
+  const forecast = earliest(forecasts);
   if (backlog / pace.consumed < BACKLOG_MS_MIN && (forecast?.inMs ?? Infinity) > NEAR_MS) return undefined;
   return {
     since: pace.since,
@@ -199,17 +184,4 @@ function factsOf(backlog: number, pace: Pace, forecasts: readonly Forecast[]): F
     consumedPerMinute: Math.ceil(pace.consumed * MINUTE_MS),
     forecast,
   };
-}
-
-function effectOf({ deadLetter }: QueueSettings, reason: DeadLetterReason): Forecast['effect'] {
-  return deadLetter?.reasons.includes(reason) === true ? 'dead-letter' : 'drop';
-}
-
-function msToLength(limit: number, backlog: number, { growth }: Pace): number {
-  return limit > 0 ? Math.max(limit - backlog, 0) / growth : Infinity;
-}
-
-/** The oldest message gets older by the share of the arrivals that the consumers do not keep up with. */
-function msToAge(limitMs: number, ageMs: number, { growth, consumed }: Pace): number {
-  return limitMs > 0 ? (Math.max(limitMs - ageMs, 0) * (growth + consumed)) / growth : Infinity;
 }

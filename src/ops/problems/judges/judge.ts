@@ -2,6 +2,7 @@ import type { AssignedPartition } from '../../../connectors/kit/resources/reader
 import type { LogEvent, LogStats } from '../../../core/log-types.ts';
 import {
   DELIVERIES_COUNTED_MAX,
+  type CountedConsumer,
   type QueueSample,
   type SampledMessage,
   type SubscriberSample,
@@ -25,8 +26,6 @@ export const FAILING_DELIVERIES = 3;
 export const LOOP_DELIVERIES = 10;
 /** An observation outlasts a gap of this length, as between two deliveries or during a rebalance. */
 export const GAP_MS_MAX = 60_000;
-/** No consumer chooses a shorter delay between its retries. */
-const CHOSEN_DELAY_MS_MIN = 1_000;
 /** How long a slow job is remembered. */
 const MEMORY_MS = 24 * 3_600_000;
 
@@ -46,16 +45,36 @@ export class Patience {
   }
 }
 
+/** The deliveries that clients have returned since the sample before. Those of the broker's own pushes and routes are left out. */
+export interface Returns {
+  readonly count: number;
+  /** The most come first. A client that the queue has forgotten is missing. */
+  readonly byConsumer: readonly { readonly consumer: CountedConsumer; readonly count: number }[];
+}
+
 export interface QueueMoment {
   /** Message time. */
   readonly now: number;
   readonly queue: QueueSample;
   /** The counters of the sample before. */
-  readonly before: Pick<QueueSample, 'delivered' | 'acknowledged' | 'deadLettered' | 'renewed' | 'dropped'>;
+  readonly before: Pick<
+    QueueSample,
+    'delivered' | 'acknowledged' | 'returned' | 'deadLettered' | 'dropped' | 'lastRefusal'
+  >;
+  readonly returns: Returns;
   readonly patience: Patience;
   readonly groupTerm: string;
   /** What the earlier judges have found in this sample. The judge of `falling-behind` is the last. */
   readonly found: readonly Finding[];
+}
+
+/** What a partition's member does in all its partitions. */
+export interface MemberProgress {
+  /** Since the sample before, it has finished records that had been waiting, or any records. */
+  readonly isCatchingUp: boolean;
+  readonly hasMoved: boolean;
+  /** The records that it has fetched, and has neither committed nor fetched past. */
+  readonly inHand: number;
 }
 
 export interface PartitionMoment {
@@ -63,11 +82,12 @@ export interface PartitionMoment {
   readonly partition: AssignedPartition;
   readonly log: LogStats;
   readonly lag: number;
+  readonly member: MemberProgress;
   /** Reads the first record that the reader has yet to finish. Markers and aborted records are passed over. */
   nextRecord(): Promise<Pick<LogEvent, 'sequence' | 'storedAt'> | undefined>;
 }
 
-export interface SubscriberMoment extends Omit<PartitionMoment, 'partition'> {
+export interface SubscriberMoment extends Omit<PartitionMoment, 'partition' | 'member'> {
   readonly subscriber: SubscriberSample;
 }
 
@@ -79,6 +99,11 @@ export interface QueueJudge<Facts> {
 /** The same for one reader in one partition. */
 export interface PartitionJudge<Facts> {
   judge(moment: PartitionMoment): Promise<Facts | undefined>;
+}
+
+/** The same for one reader in one topic. It gets the partitions that are not blocked, and at least one. */
+export interface TopicJudge<Facts> {
+  judge(moments: readonly PartitionMoment[], now: number): Promise<Facts | undefined>;
 }
 
 /** The same for one subscriber of a log. */
@@ -109,14 +134,22 @@ export interface NodeJudge<Facts> {
   judge(moment: NodeMoment): readonly Placed<Facts>[];
 }
 
-/** Whether a message comes back again and again without a delay that its consumer or its queue has chosen. */
-export function isFailing({ receives, deliveries, wasPostponed }: SampledMessage): boolean {
-  return !wasPostponed && (receives >= FAILING_DELIVERIES || deliveries >= LOOP_DELIVERIES);
+/** Whether a message has been delivered again between two samples. Its own count stops at a maximum, so the queue's then decides. */
+export function hasComeBack(
+  before: SampledMessage,
+  { deliveries }: SampledMessage,
+  { returns }: QueueMoment,
+): boolean {
+  return deliveries > before.deliveries || (deliveries === DELIVERIES_COUNTED_MAX && returns.count > 0);
 }
 
-/** Whether a message has come back too often in this time for a consumer that delays its retries by extending its leases. */
-export function isSpinning(before: SampledMessage, { deliveries }: SampledMessage, ms: number): boolean {
-  return deliveries === DELIVERIES_COUNTED_MAX || (deliveries - before.deliveries) * CHOSEN_DELAY_MS_MIN > ms;
+/** The delivery limit at which the queue drops a message, if its deliveries count and there is no dead-letter queue for it. */
+export function droppingLimitOf(
+  { settings: { deadLetter } }: QueueSample,
+  message: SampledMessage | undefined,
+): number | undefined {
+  const isDropped = deadLetter !== undefined && !deadLetter.reasons.includes('max-receives');
+  return isDropped && message !== undefined && message.receives > 1 ? deadLetter.maxReceiveCount : undefined;
 }
 
 /** The client that holds a message, without names if it is not known. Undefined if the broker holds it, as for a push or a route. */
@@ -127,8 +160,12 @@ export function clientHolding(queue: QueueSample, message: SampledMessage): Name
   return connection && { consumer, connection };
 }
 
-/** Whether a lease that has ended since the sample before was acknowledged, as far as counters can tell. A holder that has left is gone from the sample. */
-export function hasFinished({ queue, before }: QueueMoment, holder: number): boolean {
-  if (queue.acknowledged === before.acknowledged) return false;
-  return queue.delivered === before.delivered || queue.holdings.some((one) => one.holder === holder);
+/** The client that holds a message or, between two deliveries, the one that has just returned the most. Undefined if there is none. */
+export function clientFailingOn(
+  { queue, returns }: QueueMoment,
+  message: SampledMessage | undefined,
+): NamedConsumer | undefined {
+  if (message?.lease !== undefined) return clientHolding(queue, message);
+  const { consumer, connection } = returns.byConsumer[0]?.consumer ?? {};
+  return returns.count > 0 ? { consumer, connection } : undefined;
 }

@@ -1,12 +1,13 @@
-import { DELIVERIES_COUNTED_MAX, type SampledMessage } from '../../../core/progress-types.ts';
+import type { SampledMessage } from '../../../core/progress-types.ts';
 import type { NamedConsumer } from '../../../core/waiting-types.ts';
 import type { FactsByCode } from '../findings.ts';
+import { Failures } from './failures.ts';
 import {
-  clientHolding,
+  clientFailingOn,
+  droppingLimitOf,
   FAILING_DELIVERIES,
-  isSpinning,
+  hasComeBack,
   LOOP_DELIVERIES,
-  PATIENCE_MS,
   type QueueJudge,
   type QueueMoment,
 } from './judge.ts';
@@ -14,49 +15,65 @@ import {
 type Facts = FactsByCode['redelivery-loop'];
 
 interface Suspect {
-  readonly since: number;
   readonly first: SampledMessage;
-  readonly renewed: number;
+  /** The queue's count when the message was first seen. */
+  readonly acknowledged: number;
+  readonly failures: Failures;
   last: SampledMessage;
-  returnedAt: number;
   client: NamedConsumer;
 }
 
-/** Follows the queue's most delivered message, and finds that it keeps coming back and that no delivery limit will end that. */
+/**
+ * Follows the queue's most delivered message, and finds that it keeps coming back, with or without a delay. A loop that will end in a
+ * dead-letter queue is reported only while it keeps the other messages waiting.
+ */
 export class RedeliveryLoop implements QueueJudge<Facts> {
   #suspect: Suspect | undefined;
 
   judge(moment: QueueMoment): readonly Facts[] {
     const { now, queue } = moment;
     const suspect = (this.#suspect = follow(this.#suspect, moment) ?? suspectIn(moment));
-    if (suspect === undefined) return [];
-    const { since, first, last, returnedAt, client } = suspect;
-    if (last.deliveries < LOOP_DELIVERIES || returnedAt === since || now - since < PATIENCE_MS) return [];
+    if (suspect?.failures.isProblem(now) !== true) return [];
+    const { first, last, client, failures } = suspect;
+    const othersAcknowledged = queue.acknowledged - suspect.acknowledged;
     const isLimited = last.receives <= last.deliveryLimit && last.receives > first.receives;
-    if (isLimited || (queue.renewed !== suspect.renewed && !isSpinning(first, last, now - since))) return [];
-    return [{ ...client, ...queue.namesOf(last), since, deliveries: last.deliveries, waiting: queue.ready }];
+    const droppingLimit = isLimited ? droppingLimitOf(queue, last) : undefined;
+    const isEndless = !isLimited && last.deliveries >= LOOP_DELIVERIES;
+    const holdsUp = othersAcknowledged === 0 && queue.ready > (last.lease === undefined ? 1 : 0);
+    if (!isEndless && !holdsUp && droppingLimit === undefined) return [];
+    return [
+      {
+        ...client,
+        ...queue.namesOf(last),
+        since: failures.since,
+        deliveries: last.deliveries,
+        waiting: queue.ready,
+        othersAcknowledged,
+        droppingLimit,
+      },
+    ];
   }
 }
 
-/** Undefined if the message has left, waits for a retry, or no longer comes back. */
-function follow(suspect: Suspect | undefined, { now, queue, before }: QueueMoment): Suspect | undefined {
+/** Undefined if the message has left, is with the broker, or no longer comes back while another one does. */
+function follow(suspect: Suspect | undefined, moment: QueueMoment): Suspect | undefined {
+  const { now, queue } = moment;
   const message = suspect && queue.find(suspect.last);
-  if (suspect === undefined || message === undefined || message.wasPostponed) return undefined;
-  const hasReturned =
-    message.deliveries > suspect.last.deliveries ||
-    (message.deliveries === DELIVERIES_COUNTED_MAX && queue.delivered !== before.delivered);
-  if (hasReturned) suspect.returnedAt = now;
-  // A lease with a deadline may be longer than any patience, and the message comes back at its end.
-  if (now - suspect.returnedAt > PATIENCE_MS && message.lease?.hasDeadline !== true) return undefined;
+  if (suspect === undefined || message === undefined) return undefined;
+  suspect.failures.note(Number(hasComeBack(suspect.last, message, moment)), now);
   suspect.last = message;
-  if (message.lease === undefined) return suspect;
-  const client = clientHolding(queue, message);
-  return client && Object.assign(suspect, { client });
+  if (!suspect.failures.goesOn(now) && (queue.mostDelivered?.deliveries ?? 0) > message.deliveries)
+    return undefined;
+  const client = clientFailingOn(moment, message);
+  if (client !== undefined) suspect.client = client;
+  return client === undefined && message.lease !== undefined ? undefined : suspect;
 }
 
-function suspectIn({ now, queue }: QueueMoment): Suspect | undefined {
-  const { mostDelivered: message, renewed } = queue;
+function suspectIn(moment: QueueMoment): Suspect | undefined {
+  const { mostDelivered: message, acknowledged } = moment.queue;
   if (message === undefined || message.deliveries < FAILING_DELIVERIES) return undefined;
-  const client = clientHolding(queue, message);
-  return client && { since: now, first: message, renewed, last: message, returnedAt: now, client };
+  const client = clientFailingOn(moment, message);
+  return (
+    client && { first: message, last: message, acknowledged, failures: new Failures(1, moment.now), client }
+  );
 }

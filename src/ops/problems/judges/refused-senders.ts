@@ -1,4 +1,3 @@
-import type { QueueSample } from '../../../core/progress-types.ts';
 import type { FactsByCode, RefusalFacts } from '../findings.ts';
 import {
   GAP_MS_MAX,
@@ -45,19 +44,28 @@ function runKeyOf({ cause, user, detail }: RefusalFacts): string {
   return cause === 'right' ? `${cause} ${detail}` : `${cause} ${detail} ${user}`;
 }
 
-/** Finds a queue that keeps refusing messages because of its length limits. */
+/**
+ * Finds a queue that refuses messages because of its length limits. That is reported at once, because a sender that waits for no answer
+ * loses them, unless the queue dead-letters what it refuses. It ends when the queue has room again.
+ */
 export class FullQueue implements QueueJudge<Facts> {
-  #seen: QueueSample['lastRefusal'];
-  #run: Run | undefined;
+  #run: (Run & { readonly count: number; readonly ready: number }) | undefined;
 
-  judge({ now, queue: { lastRefusal, ready } }: QueueMoment): readonly Facts[] {
+  judge({ now, queue, before }: QueueMoment): readonly Facts[] {
+    const { lastRefusal, ready, dropped } = queue;
     if (lastRefusal === undefined) return [];
-    if (this.#run !== undefined && now - this.#run.lastAt > GAP_MS_MAX) this.#run = undefined;
-    if (lastRefusal !== this.#seen) this.#run = { since: this.#run?.since ?? now, lastAt: now };
-    this.#seen = lastRefusal;
-    if (this.#run === undefined || !hasLasted(this.#run)) return [];
+    const earlier = this.#run !== undefined && now - this.#run.lastAt <= GAP_MS_MAX ? this.#run : undefined;
+    if (lastRefusal === before.lastRefusal)
+      this.#run = earlier && ready >= earlier.ready ? earlier : undefined;
+    else {
+      const added = (dropped?.get('queue-full') ?? 0) - (before.dropped?.get('queue-full') ?? 0);
+      this.#run = { since: earlier?.since ?? now, lastAt: now, count: (earlier?.count ?? 0) + added, ready };
+    }
+    const run = this.#run;
+    if (run === undefined || (run.count === 0 && !hasLasted(run))) return [];
+    const count = run.count === 0 ? undefined : run.count;
     return [
-      { cause: 'queue-full', user: lastRefusal.sender, detail: '', since: this.#run.since, waiting: ready },
+      { cause: 'queue-full', user: lastRefusal.sender, detail: '', since: run.since, waiting: ready, count },
     ];
   }
 }

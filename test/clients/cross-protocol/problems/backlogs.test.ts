@@ -31,9 +31,9 @@ async function openWithHangingConsumer(settings: object) {
 }
 
 describe.each([
-  ['group-blocked', ORDERED, 'a group is blocked'],
-  ['consumer-stalled', {}, 'a consumer is stalled'],
-])('a backlog that grows because of %s', (code, settings, reason) => {
+  ['group-blocked', ORDERED],
+  ['consumer-stalled', {}],
+])('a backlog that grows because of %s', (code, settings) => {
   it('is no second problem, not even just after the repair', async () => {
     const { scene, work, repair } = await openWithHangingConsumer(settings);
     expect(codesOf(await scene.steps(4, () => work('ann')))).toEqual([code]);
@@ -45,10 +45,9 @@ describe.each([
   it('announces a limit, with advice that fits', async () => {
     const { scene, work } = await openWithHangingConsumer({ ...settings, 'x-max-length': 1_000 });
     const seen = await scene.steps(4, () => work('ann'));
-    expect(codesOf(seen)).toEqual([code, 'falling-behind']);
-    expect(seen[1]!.message).toMatch(new RegExp(`while ${reason}.* length limit will begin to drop`));
-    expect(seen[1]!.advice).toMatch(/first.*raise the length limit/);
-    expect(seen[1]!.advice).not.toContain('Add consumers');
+    expect(codesOf(seen)).toEqual([code]);
+    expect(seen[0]!.message).toContain('length limit will begin to drop');
+    expect(seen[0]!.advice).toMatch(/^Check .* raise the length limit/);
   });
 });
 
@@ -56,7 +55,7 @@ describe('a queue with a blocked group', () => {
   it('announces its time to live by the age of the blocked messages', async () => {
     const { scene, work } = await openWithHangingConsumer({ ...ORDERED, 'x-message-ttl': 3_140_000 });
     const seen = await scene.steps(4, () => work('ann'));
-    expect(seen[1]!.message).toContain('time to live will begin to drop messages in about 50 minutes');
+    expect(seen[0]!.message).toContain('time to live will begin to drop messages in about 50 minutes');
   });
 
   it('still falls behind if the growth is in other groups', async () => {

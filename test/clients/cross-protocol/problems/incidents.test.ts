@@ -27,7 +27,7 @@ describe.each(WATCHED_CODES)('%s', (code) => {
     const incident = await cause(scene);
     const after = async (steps: number) =>
       (await scene.steps(steps, incident.meanwhile)).filter((one) => one.code === code);
-    expect(await after(3)).toEqual([]);
+    expect(await after(3)).toHaveLength(incident.isUrgent ? 3 : 0);
     const found = await after(1);
     expect(found).toMatchObject([{ advice: expect.any(String), ...incident.expected }]);
     if (incident.channel !== undefined) {

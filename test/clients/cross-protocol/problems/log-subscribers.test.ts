@@ -27,7 +27,7 @@ describe("a stream's consumer", () => {
     const { scene, send, read } = await openStream(5);
     expect(await scene.steps(3, () => send(1))).toEqual([]);
     const found = await scene.steps(1, () => send(1));
-    expect(found).toMatchObject([{ code: 'consumer-stalled', waiting: 7, action: 'close-connection' }]);
+    expect(found).toMatchObject([{ code: 'consumer-stalled', waiting: 7 }]);
     expect(found[0]!.message).toMatch(/at 127.0.0.1:\d+.* has read nothing, with 7 messages waiting/);
     expect(await scene.api.call('GET', `connections?id=${found[0]!.connection!.id}`)).toMatchObject({
       connections: [{ consumes: [amqp.channelOf(scene.name)] }],

@@ -90,13 +90,13 @@ describe('a long job', () => {
 });
 
 describe('a retry loop', () => {
-  it.each([native, sqs, sqsFifo])('with a delay, in $name', async (protocol) => {
-    const { scene, consumer } = await open(protocol, 2);
-    let held = await take(consumer, 2);
-    const seen = await scene.steps(12, async () => {
+  it.each([native, sqs, sqsFifo])('that succeeds after some delays, in $name', async (protocol) => {
+    const { scene, consumer } = await open(protocol, 1);
+    let held = await take(consumer, 1);
+    const seen = await scene.steps(7, async () => {
       await consumer.postpone!(held, LEASE_MS);
       await scene.jump(LEASE_MS + 1_000);
-      held = await take(consumer, 2);
+      held = await take(consumer, 1);
     });
     expect(seen).toEqual([]);
   });

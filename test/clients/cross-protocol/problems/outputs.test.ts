@@ -24,13 +24,14 @@ it('shows a problem in the command, the topology, the details and the metric, un
   const printed = await runCli(server, ['problems', name]);
   expect(printed).toMatchObject({ code: 4, error: '' });
   expect(printed.out).toContain(`${name}: consumer-stalled\n`);
-  expect(printed.out).toContain(`polymq connections close ${connection!.id}\n`);
+  expect(printed.out).toContain(connection!.address);
+  expect(printed.out).not.toContain('connections close');
   expect(JSON.parse((await runCli(server, ['problems', name, '--json'])).out)).toMatchObject({
     problems: [{ code: 'consumer-stalled', waiting: 2 }],
     isComplete: true,
   });
   expect((await runCli(server, ['topology', name])).out).toMatch(
-    /! For .* has held 1 message and settled none/,
+    /! For .* has held 1 message and acknowledged none/,
   );
   expect(await api.get(resource.kind, resource.id!)).toMatchObject({
     problems: [{ code: 'consumer-stalled' }],

@@ -53,13 +53,14 @@ describe('full queues and storage quotas', () => {
     quotas: { storage: [{ name: 'shop', channels: ['scene-*'], bytes: 1 }] },
   });
 
-  it('are no problem while nobody sends, or after one refusal', async () => {
+  it('are no problem while nobody sends, or a minute after one refusal', async () => {
     const scene = newScene();
     const client = await scene.connect(amqp, { user: 'admin', token: 'any' });
     const limits = { 'x-max-length': 1, 'x-overflow': 'reject-publish' };
     await client.channel.assertQueue(scene.name, { arguments: limits });
     await client.send(scene.name, bodies(1));
     await expect(client.send(scene.name, bodies(1))).rejects.toThrow();
+    await scene.steps(2);
     expect((await scene.steps(6)).map(({ code }) => code)).not.toContain('senders-refused');
   });
 

@@ -168,6 +168,19 @@ export function retryDelay(policy: RetryPolicy, retry: number): number | undefin
   return span > SPAN_SECONDS_MAX ? undefined : delay;
 }
 
+/** The seconds that retry number `first` and all later ones wait together. */
+export function secondsOfRetries(policy: RetryPolicy, first: number): number {
+  let span = 0;
+  let left = 0;
+  for (let retry = 1; retry <= policy.numRetries; retry++) {
+    const delay = plannedDelay(policy, retry);
+    span += delay;
+    if (span > SPAN_SECONDS_MAX) break;
+    if (retry >= first) left += delay;
+  }
+  return left;
+}
+
 function plannedDelay(policy: RetryPolicy, retry: number): number {
   const { numNoDelayRetries, numMinDelayRetries, numMaxDelayRetries, numRetries } = policy;
   const { minDelayTarget: min, maxDelayTarget: max } = policy;

@@ -18,7 +18,7 @@ import {
   waitDetails,
   type PostResult,
 } from '../../../../transport/outgoing/post-events.ts';
-import { retryDelay, type DeliveryPolicy } from '../subscriptions/delivery-policy.ts';
+import { retryDelay, secondsOfRetries, type DeliveryPolicy } from '../subscriptions/delivery-policy.ts';
 import { pause } from '../../../kit/delivery/pause.ts';
 import type { Slots } from '../../../kit/delivery/slots.ts';
 import type { StrictMode } from '../../../../core/strict/strict-mode.ts';
@@ -223,7 +223,21 @@ export class WebhookSender {
       this.#context.counters.retries++;
       return { kind: 'retry', delayMs: this.#withJitter(seconds * 1_000) };
     };
-    return { kind: 'failed', report: { reason }, policy, error: postError(result) };
+    const dropsInMs = isAsync
+      ? ASYNC_RETRY_DELAYS_MS.slice(delivery.receiveCount - 1).reduce((sum, ms) => sum + ms, 0)
+      : this.#msUntilDropped(delivery, retry, result);
+    return { kind: 'failed', report: { reason }, policy, error: postError(result), dropsInMs };
+  }
+
+  /** Undefined if the message will become a dead letter. */
+  #msUntilDropped(
+    delivery: Delivery,
+    retry: DeliveryPolicy['retry'],
+    result: PostOutcome,
+  ): number | undefined {
+    if (this.#queue.deadLetter(delivery, '') !== undefined) return undefined;
+    if (!isTemporary(result) || retryDelay(retry, delivery.receiveCount) === undefined) return 0;
+    return Math.max(1, 1_000 * secondsOfRetries(retry, delivery.receiveCount));
   }
 
   #waitUntilAllowed(delivery: Delivery, reason: string): Outcome {

@@ -20,8 +20,8 @@ function hanging(protocol: Protocol): Cause {
       channel,
       expected: {
         waiting: 3,
-        action: 'close-connection',
-        message: saying(/has held 2 messages and settled none/),
+        message: saying(/has held 2 messages and acknowledged none/),
+        advice: saying(/A long job needs nothing/),
       },
       repair: () => consumer.ack(held).then(() => finish(consumer, 3)),
     };

@@ -89,8 +89,7 @@ export async function webhook(scene: Scene): Promise<Incident> {
   );
   await client.sns.confirmSubscription({ TopicArn, Token: await target.confirmationToken() });
   const incident = sending(target, send, failing(ORIGIN, target, 'sns-topic', OF_SUBSCRIPTION));
-  // Some messages have used up their retries meanwhile, and that drop stays in the list for a while.
-  return { ...incident, repair: () => incident.repair().then(() => scene.steps(2)) };
+  return { ...incident, isUrgent: true };
 }
 
 const subscribedFunction: Cause = async (scene) => {

@@ -40,7 +40,7 @@ const holdingInGroup: Cause = async (scene) => {
   const healthy = await other.consume(name, { prefetch: 1 });
   return {
     channel: amqp.channelOf(name),
-    expected: { groupId: 'ann', messageId: 'a1', waiting: 2, action: 'close-connection' },
+    expected: { groupId: 'ann', messageId: 'a1', waiting: 2 },
     meanwhile: () => sender.send(name, [order('bob', 'b')]).then(() => finish(healthy, 1)),
     async repair() {
       const [problem] = await scene.problems();

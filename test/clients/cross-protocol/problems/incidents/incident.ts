@@ -10,6 +10,8 @@ export interface Incident {
   readonly channel?: string;
   /** What the clients do before each step of the clock. */
   readonly meanwhile?: () => Promise<unknown>;
+  /** Messages are being lost, so the first sample must show the problem. */
+  readonly isUrgent?: true;
   repair(): Promise<unknown>;
 }
 

@@ -72,7 +72,7 @@ const overtaken: Cause = async (scene) => {
   const { sender, receiver } = await open(scene, kafka, { configs: { 'retention.ms': '60000' } });
   await sender.send(scene.name, bodies(1));
   await finish(await receiver.consume(scene.name, { group: scene.name }), 1);
-  return dropping(scene, /3 records were deleted from partition 0/, () =>
+  return dropping(scene, /3 records were deleted from 'scene-/, () =>
     sender.send(scene.name, bodies(3)).then(() => scene.jump(600_000)),
   );
 };

@@ -13,9 +13,9 @@ const notCommitting: Cause = async (scene) => {
   return {
     expected: {
       waiting: 3,
-      action: 'reset-offsets',
+      advice: saying(/^(?!.*reset)/),
       address: '127.0.0.1',
-      message: saying(/partition 0 of .* at offset 1,.* at 127\.0\.0\.1/),
+      message: saying(/at 127\.0\.0\.1 has not got past offset 1 in partition 0/),
     },
     repair: () => consumer.ack(records),
   };
@@ -28,7 +28,7 @@ const silentShareMember: Cause = async (scene) => {
   const member = await scene.shareMember('silent-app', { 'share.record.lock.duration.ms': `${LEASE_MS}` });
   expect(await member.fetch()).toBe('0-2#1');
   return {
-    expected: { consumer: 'silent-app', waiting: 3, message: saying(/offset 0,.*has not finished/) },
+    expected: { consumer: 'silent-app', waiting: 3, message: saying(/has not got past offset 0/) },
     repair: () => member.fetch().then(() => member.ack(0, 2, 'accept')),
   };
 };
@@ -49,8 +49,7 @@ const holdingShareMember: Cause = async (scene) => {
     expected: {
       consumer: 'holding-app',
       waiting: 6,
-      message: saying(/offset 0,.*holds that record/),
-      advice: saying(/close its connections/),
+      message: saying(/offset 0 .* holds that record/),
     },
     async repair() {
       const path = 'connections?search=holding-app';

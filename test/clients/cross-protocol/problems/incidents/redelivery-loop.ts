@@ -20,7 +20,7 @@ function looping(protocol: Protocol): Cause {
     const messageId = protocol === mqtt ? expect.any(String) : first.id;
     return {
       channel,
-      expected: { messageId, message: saying(/No delivery limit .* 11 times/) },
+      expected: { messageId, message: saying(/has kept coming back.* 11 times/) },
       meanwhile,
       repair: succeed,
     };

@@ -59,15 +59,15 @@ function fullQueue(overflow: string): Cause {
       arguments: { 'x-max-length': 1, 'x-overflow': overflow, ...deadLetters },
     });
     await client.send(scene.name, bodies(1));
-    const message = saying(/it has been full and has refused new messages, last those of '.*admin.*'/);
+    const message = saying(/full,? and has refused (new|4) messages, last those of '.*admin.*'/);
     return {
+      ...(overflow === 'reject-publish' && { isUrgent: true }),
       expected: { resource: { kind: 'amqp-queue', name: scene.name }, message, waiting: 1 },
       meanwhile: async () =>
         expect((await scene.connect(amqp, WRITER)).send(scene.name, bodies(1))).rejects.toThrow(),
       async repair() {
         await client.channel.purgeQueue(scene.name);
         await client.channel.purgeQueue('refused');
-        await scene.steps(2);
       },
     };
   };
