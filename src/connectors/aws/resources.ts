@@ -248,6 +248,7 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
         ...linkTo('dead-letter', 'sqs-queue', deadLetterQueue),
       ],
       filter: record.attributes['FilterPolicy'],
+      inactive: record.pendingToken === undefined ? undefined : 'unconfirmed',
       endpoints:
         queueName === undefined
           ? [{ kind: name === undefined ? 'endpoint' : 'function', name: name ?? endpoint, relation: 'push' }]

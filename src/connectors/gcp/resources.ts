@@ -7,9 +7,12 @@ import {
   type ConnectorResources,
   type Definition,
   type LinkIndexes,
+  type Onward,
   type Resource,
+  type ResourceLink,
   type ResourceRouting,
 } from '../kit/resources/resources.ts';
+import { nameOfKey } from '../kit/access/namespaces.ts';
 import { PUBSUB_SUBSCRIPTION, PUBSUB_TOPIC } from './declared/kinds.ts';
 import { pubsubFormat } from './messages/message-format.ts';
 import type { Projects } from './names/projects.ts';
@@ -27,14 +30,16 @@ import type { ChannelAddress } from '../kit/resources/addresses.ts';
 /** The fields of a stored subscription that say where its messages go. */
 interface Delivery {
   readonly filter?: string;
+  readonly detached?: boolean;
   readonly pushConfig?: { readonly pushEndpoint?: string };
   readonly deadLetterPolicy?: { readonly deadLetterTopic?: string };
 }
 
 const PATH = /^(?:\/\/pubsub\.googleapis\.com\/)?projects\/([^/]+)\/(topics|subscriptions)\/([^/]+)$/;
 
+const BY_TOPIC = linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topicId }) => topicId);
 const SUBSCRIPTION_LINKS: LinkIndexes = {
-  source: linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ topicId }) => topicId),
+  source: BY_TOPIC,
   'dead-letter': linkIndex<SubscriptionRecord>(SUBSCRIPTION_KIND, ({ resource }) =>
     (resource as Delivery).deadLetterPolicy?.deadLetterTopic?.split('/').pop(),
   ),
@@ -46,7 +51,7 @@ export function gcpResources(registry: RegistryView, projects: Projects): Connec
   const subscriptions = registryCollection<SubscriptionRecord>(
     registry,
     SUBSCRIPTION_KIND,
-    (id, record) => subscription(projects, id, record),
+    (id, record) => subscription({ registry, projects }, id, record),
     SUBSCRIPTION_LINKS,
   );
   return {
@@ -81,21 +86,44 @@ function topic(id: string, { resource }: TopicRecord): Resource {
   };
 }
 
-function subscription(projects: Projects, id: string, record: SubscriptionRecord): Resource {
+/** Pub/Sub forgets the name of a deleted topic. Each link gets a node of its own, because they need not have meant the same topic. */
+function linkToDeleted(relation: 'source' | 'dead-letter', subscriptionId: string): ResourceLink {
+  return {
+    relation,
+    kind: 'pubsub-topic',
+    id: `${DELETED_TOPIC}/${relation}/${subscriptionId}`,
+    missingName: DELETED_TOPIC,
+  };
+}
+
+function deadLettersOnward(registry: RegistryView, topicId: string): Onward | undefined {
+  for (const { value } of registry.scanGroup<SubscriptionRecord>(BY_TOPIC, nameOfKey(topicId)))
+    if (value.topicId === topicId && (value.resource as Delivery).detached !== true) return undefined;
+  return { obstacle: `the topic '${topicId}' has no subscription` };
+}
+
+function subscription(
+  { registry, projects }: { readonly registry: RegistryView; readonly projects: Projects },
+  id: string,
+  record: SubscriptionRecord,
+): Resource {
   const { resource, topicId } = record;
   const definition = resource as Delivery & Definition;
   const routing = (): ResourceRouting => {
-    const deadLetterTopic = definition.deadLetterPolicy?.deadLetterTopic ?? DELETED_TOPIC;
+    const named = definition.deadLetterPolicy?.deadLetterTopic;
+    const deadLetterTopic =
+      named === undefined || named === DELETED_TOPIC ? undefined : projects.linkedKey(id, named, 'topics');
     const url = definition.pushConfig?.pushEndpoint ?? '';
     return {
       links: [
-        ...linkTo('source', 'pubsub-topic', topicId === '' ? undefined : topicId),
-        ...linkTo(
-          'dead-letter',
-          'pubsub-topic',
-          deadLetterTopic === DELETED_TOPIC ? undefined : projects.linkedKey(id, deadLetterTopic, 'topics'),
-        ),
+        ...(topicId === '' ? [linkToDeleted('source', id)] : linkTo('source', 'pubsub-topic', topicId)),
+        ...(named === DELETED_TOPIC
+          ? [linkToDeleted('dead-letter', id)]
+          : linkTo('dead-letter', 'pubsub-topic', deadLetterTopic)),
       ],
+      inactive: definition.detached === true ? 'detached' : undefined,
+      onward: () =>
+        deadLetterTopic === undefined ? undefined : deadLettersOnward(registry, deadLetterTopic),
       filter: definition.filter,
       endpoints: url === '' ? [] : [{ kind: 'endpoint', name: shownUrl(url), relation: 'push' }],
     };
@@ -111,7 +139,10 @@ function subscription(projects: Projects, id: string, record: SubscriptionRecord
     queueDeletion: 'Delete it with DeleteSubscription from a Pub/Sub client.',
     runAsUser: () => pushRunAsUser(id, record),
     routing,
-    describe: () => ({ definition, links: routing().links }),
+    describe: () => ({
+      definition,
+      links: routing().links.filter(({ missingName }) => missingName === undefined),
+    }),
   };
 }
 

@@ -309,6 +309,10 @@ const MOVE_DEAD_LETTERS: Remedy = {
 export const STANDING = {
   missing: { advice: 'Create it, or change the resources that refer to it.' },
   'missing-target': { advice: 'Create the target, or choose another one.' },
+  'missing-source': { advice: 'Consume or move its messages, and subscribe again to a topic that exists.' },
+  'no-dead-letter-queue': {
+    advice: 'Bind or subscribe a queue for them before a message fails, or it will be dropped.',
+  },
   'no-consumer': { advice: 'Start its consumers, or check why they cannot connect.' },
   'dead-letters': MOVE_DEAD_LETTERS,
   'dead-letters-growing': MOVE_DEAD_LETTERS,

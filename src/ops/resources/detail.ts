@@ -35,7 +35,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     incoming.push({ relation: relationOf(owner, link), direction: 'in', ...names, label });
   });
   const problems = await Problems.of(view, graph);
-  await view.refresh([resource]);
+  await problems.refresh([resource]);
 
   const linked = routingOf(resource).links.flatMap((link) => {
     const node = graph.nodeAt(link);

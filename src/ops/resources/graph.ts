@@ -1,6 +1,6 @@
 import { percentDecode } from '../../base/percent.ts';
 import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
-import type { Endpoint, Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
+import type { Endpoint, Onward, Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
 import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.ts';
 import { ALIAS } from './aliases.ts';
 import type { ResourceKey } from './types.ts';
@@ -38,6 +38,9 @@ export interface Edge {
   readonly route?: Resource | undefined;
   /** The resource that delivers along it, unless that is a node itself. */
   readonly carrier?: Resource | undefined;
+  /** See `ResourceRouting.inactive`. */
+  readonly inactive?: string | undefined;
+  readonly onward?: Onward | undefined;
 }
 
 /** The relations of links along which messages flow into the linked resource. */
@@ -127,7 +130,7 @@ export class Graph {
   }
 
   #add(resource: Resource): void {
-    const { links, filter, endpoints = [] } = routingOf(resource);
+    const { links, filter, endpoints = [], inactive, onward } = routingOf(resource);
     if (links.length + endpoints.length === 0) return;
     const { edge } = this.#view.descriptionOf(resource.kind);
     const flow = resource.kind === ALIAS ? 'alias' : (edge ?? 'subscription');
@@ -143,14 +146,28 @@ export class Graph {
       const { relation } = link;
       const other = relation === 'source' && edge !== undefined ? undefined : this.nodeAt(link);
       if (other === undefined) continue;
-      if (relation === 'source') this.#connect({ from: other, to: own, relation: flow, label });
-      else if (relation === 'target')
-        this.#connect({ from: own, to: other, relation: flow, label, resource: key, route, carrier });
-      else this.#connect({ from: own, to: other, relation, resource: key });
+      if (relation === 'source') this.#connect({ from: other, to: own, relation: flow, label, inactive });
+      else if (relation === 'target') {
+        const next = edge && onward?.();
+        this.#connect({
+          from: own,
+          to: other,
+          relation: flow,
+          label,
+          resource: key,
+          route,
+          carrier,
+          inactive,
+          onward: next,
+        });
+      } else {
+        const next = relation === 'dead-letter' && !other.isMissing ? onward?.() : undefined;
+        this.#connect({ from: own, to: other, relation, label: next?.label, resource: key, onward: next });
+      }
     }
     for (const { kind, name, relation } of endpoints) {
       const to = { id: `${kind}:${name}`, kind, type: kind, name, role: 'endpoint' as const, edges: [] };
-      this.#connect({ from: own, to, relation, label: edge && label, resource: key, carrier });
+      this.#connect({ from: own, to, relation, label: edge && label, resource: key, carrier, inactive });
     }
   }
 

@@ -7,7 +7,9 @@ import { describeFinding } from '../problems/describe.ts';
 import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.ts';
 import type { ClusterFindings } from '../problems/monitor.ts';
 import { messages } from '../problems/words.ts';
-import type { Graph, GraphNode } from './graph.ts';
+import { nodeIdOf, type Graph, type GraphNode } from './graph.ts';
+import { HeldDeadLetters } from './held-dead-letters.ts';
+import { Paths, type DeadLetterSources } from './paths.ts';
 import { STRAY_QUEUE } from './stray-queues.ts';
 import type { ResourceStats, ResourceView } from './view.ts';
 import type { Resource } from '../../connectors/kit/resources/resources.ts';
@@ -31,6 +33,17 @@ export function missingTarget({ type, name }: GraphNode, isForDeadLetters: boole
   return problem('missing-target', `${what} go to ${type} '${name}', which does not exist.`);
 }
 
+/** The links of a node that look intact on the map, and carry nothing. */
+function linkProblems(node: GraphNode): readonly Problem[] {
+  return node.edges.flatMap(({ from, to, relation, onward }) => {
+    if (from === node && onward?.obstacle !== undefined)
+      return problem('no-dead-letter-queue', `Its dead letters have no queue to go to: ${onward.obstacle}.`);
+    if (to === node && from.isMissing && relation === 'subscription')
+      return problem('missing-source', `It gets no messages, because its ${from.type} does not exist.`);
+    return [];
+  });
+}
+
 /** Empty unless the resource moves messages, as a route does, and waits. */
 export function routeProblems(view: ResourceView, resource: Resource): readonly Problem[] {
   const { type, name } = resource;
@@ -51,11 +64,13 @@ export class Problems {
   readonly #findings = new Map<string, Finding[]>();
   readonly #resting: ReadonlySet<string>;
   readonly #view: ResourceView;
-  /** The queues that get dead letters, by node id. `isDirect`: not through an exchange or a topic. */
-  readonly #deadLetterQueues = new Map<string, { readonly isDirect: boolean; depthBefore: number }>();
+  /** The queues that get dead letters, by node id. */
+  readonly #deadLetterQueues = new Map<string, DeadLetterSources & { depthBefore: number }>();
+  readonly #held: HeldDeadLetters;
 
   private constructor(view: ResourceView, { resting, unreachableNodes }: ClusterFindings) {
     this.#view = view;
+    this.#held = new HeldDeadLetters(view);
     this.#resting = new Set(resting);
     this.unreachableNodes = unreachableNodes;
   }
@@ -69,20 +84,34 @@ export class Problems {
     });
     await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
     const keys: string[] = [];
-    const reached = new Map<GraphNode, boolean>();
-    await inSlices(graph.edges, ({ to, relation }) => {
-      if (relation === 'dead-letter') reached.set(to, true);
-    });
-    await inSlices(deadLetterTargets(reached), ([{ id, role, resource }, isDirect]) => {
-      if (role !== 'queue' || resource === undefined) return;
-      problems.#deadLetterQueues.set(id, { isDirect, depthBefore: 0 });
-      keys.push(view.historyKeyOf(resource));
-    });
+    await inSlices(
+      await (await Paths.of(graph)).deadLetterQueues(),
+      ([{ id, resource }, { isDirect, sources }]) => {
+        if (resource === undefined) return;
+        problems.#deadLetterQueues.set(id, { isDirect, sources, depthBefore: 0 });
+        keys.push(view.historyKeyOf(resource));
+      },
+    );
     const depths =
       keys.length === 0 ? [] : await view.parts.history.depthsBefore(keys, GROWTH_MINUTES * 60_000);
     for (const [i, queue] of [...problems.#deadLetterQueues.values()].entries())
       queue.depthBefore = depths[i] ?? 0;
     return problems;
+  }
+
+  /** Fetches what `at` needs of these resources. */
+  async refresh(resources: readonly Resource[]): Promise<void> {
+    await this.#view.refresh(resources);
+    for (const queue of resources) {
+      const id = nodeIdOf(queue);
+      if (queue.role === 'queue' && !this.#deadLetterQueues.has(id) && (await this.#held.areIn(queue)))
+        this.#deadLetterQueues.set(id, { isDirect: true, sources: new Set(), depthBefore: Infinity });
+    }
+  }
+
+  /** Undefined unless the node is a dead-letter queue. */
+  deadLetterSourcesOf({ id }: GraphNode): ReadonlySet<GraphNode> | undefined {
+    return this.#deadLetterQueues.get(id)?.sources;
   }
 
   /** Those that are judged by progress come first. */
@@ -149,6 +178,7 @@ export class Problems {
       .filter(({ to }) => to.isMissing)
       .slice(0, MISSING_PER_NODE_MAX)
       .map(({ to, relation }) => missingTarget(to, relation === 'dead-letter'));
+    problems.push(...linkProblems(node));
     for (const { carrier, to } of outgoing)
       if (carrier && !to.isMissing) problems.push(...routeProblems(this.#view, carrier));
     if (node.resource !== undefined)
@@ -219,13 +249,4 @@ function subjectOfSource({ manager, parts }: ResourceView, { source: { kind, cha
 function readerProblems({ lag = 0, consumers = 0, idleMs = Infinity }: ResourceStats): readonly Problem[] {
   if (lag === 0 || consumers > 0 || idleMs < ABSENCE_MS_MAX) return [];
   return [problem('no-consumer', `It is ${messages(lag)} behind and has no members.`)];
-}
-
-/** Each node that dead letters reach, once, and whether they reach it directly. `reached` has the direct ones at first. */
-function* deadLetterTargets(reached: Map<GraphNode, boolean>): Iterable<readonly [GraphNode, boolean]> {
-  for (const [node, isDirect] of reached) {
-    yield [node, isDirect];
-    if (node.role === 'queue') continue;
-    for (const { from, to } of node.edges) if (from === node && !reached.has(to)) reached.set(to, false);
-  }
 }

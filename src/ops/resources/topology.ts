@@ -5,6 +5,7 @@ import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
 import { STANDING, WATCHED } from '../problems/codes.ts';
 import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.ts';
+import { Paths } from './paths.ts';
 import { Problems } from './problems.ts';
 import { Ranking } from './ranking.ts';
 import type { TopologyQuery } from './types.ts';
@@ -12,6 +13,8 @@ import { matches, protocolOf, routingOf, shownRole, type ResourceStats, type Res
 
 /** Most edges in a response. */
 const EDGES_MAX = 10_000;
+/** Most sources that a dead-letter queue names. */
+const SOURCES_MAX = 20;
 /** How many edges away from the focus, or from the matches of a search, nodes are shown by default. */
 const DEPTHS = { focus: 2, search: 1 } as const;
 
@@ -19,6 +22,8 @@ interface Selection {
   /** The most important first. There may be more than fit into the response. */
   readonly nodes: readonly GraphNode[];
   readonly total: number;
+  /** Absent: all edges between the nodes. */
+  readonly edges?: ReadonlySet<Edge>;
 }
 
 /** The map of all resources that the caller may see, or of one neighbourhood. */
@@ -28,7 +33,7 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
   const selection = await select(view, graph, problems, query);
   const shown = selection.nodes.slice(0, query.max);
   const routes = graph.edges.flatMap(({ route }) => route ?? []);
-  await view.refresh([...shown.flatMap(({ resource }) => resource ?? []), ...routes]);
+  await problems.refresh([...shown.flatMap(({ resource }) => resource ?? []), ...routes]);
 
   const stats = new Map<GraphNode, ResourceStats>();
   const nodes: Json<'Topology'>['nodes'][number][] = [];
@@ -42,20 +47,37 @@ export async function topologyOf(view: ResourceView, query: TopologyQuery): Prom
       type,
       protocol: protocolOf(kind),
       name,
+      scope: resource?.scope,
       role: shownRole(role),
     };
     const channel = showsChannel(node) ? resource?.channel : undefined;
     stats.set(node, own);
-    nodes.push({ ...names, channel, missing, stats: own, problems: problems.at(node, own) });
+    const sources = problems.deadLetterSourcesOf(node);
+    const deadLetterSources = sources && {
+      ids: sources
+        .values()
+        .take(SOURCES_MAX)
+        .map((source) => source.id)
+        .toArray(),
+      total: sources.size,
+    };
+    nodes.push({
+      ...names,
+      channel,
+      missing,
+      deadLetterSources,
+      stats: own,
+      problems: problems.at(node, own),
+    });
   });
   const edges: Json<'Topology'>['edges'][number][] = [];
   let edgeCount = 0;
-  await inSlices(graph.edges, (edge) => {
-    const { from, to, relation, label, resource } = edge;
+  await inSlices(selection.edges ?? graph.edges, (edge) => {
+    const { from, to, relation, label, resource, inactive } = edge;
     if (!stats.has(from) || !stats.has(to) || ++edgeCount > EDGES_MAX) return;
     const id = `${from.id} ${relation} ${resource?.id ?? to.id}`;
     const { inRate: rate = rateOf(edge, stats), backlog } = edge.route ? view.statsOf(edge.route) : {};
-    edges.push({ id, from: from.id, to: to.id, relation, label, resource, rate, backlog });
+    edges.push({ id, from: from.id, to: to.id, relation, label, resource, inactive, rate, backlog });
   });
   return {
     nodes,
@@ -85,7 +107,8 @@ async function select(
   query: TopologyQuery,
 ): Promise<Selection> {
   const { focus, search = '', depth, max, onlyProblems = false } = query;
-  if (focus !== undefined && query.paths === 'true') return pathsThrough(nodeNamed(view, graph, focus));
+  if (focus !== undefined && query.paths === 'true')
+    return pathsThrough(graph, nodeNamed(view, graph, focus));
   if (focus !== undefined) return neighbourhood([nodeNamed(view, graph, focus)], depth ?? DEPTHS.focus);
   const { nodes: seeds, total } = await mostImportant(view, graph, problems, {
     hasText: containsIgnoringCase(search),
@@ -145,7 +168,7 @@ async function mostImportant(
         (graph.nodeOf(one).edges.length > 0 || routingOf(one).isBuiltIn !== true),
     );
     for (const one of found) unlisted.delete(nodeIdOf(one));
-    await view.refresh(found);
+    await problems.refresh(found);
     const ranked = found
       .map((one) => ({
         kind: one.kind,
@@ -189,16 +212,13 @@ async function neighbourhood(seeds: readonly GraphNode[], depth: number): Promis
 }
 
 /** The nodes that can pass messages to the focus, and those that can get messages from it. */
-async function pathsThrough(focus: GraphNode): Promise<Selection> {
+async function pathsThrough(graph: Graph, focus: GraphNode): Promise<Selection> {
+  const edges = await (await Paths.of(graph)).through(focus);
   const nodes = new Set([focus]);
-  for (const end of ['from', 'to'] as const) {
-    const reached = new Set([focus]);
-    await inSlices(reached, (node) => {
-      nodes.add(node);
-      for (const edge of node.edges) reached.add(edge[end]);
-    });
-  }
-  return { nodes: [...nodes], total: nodes.size };
+  await inSlices(edges, ({ from, to }) => {
+    nodes.add(from).add(to);
+  });
+  return { nodes: [...nodes], total: nodes.size, edges };
 }
 
 function nodeNamed(view: ResourceView, graph: Graph, id: string): GraphNode {
@@ -216,6 +236,7 @@ function nodeNamed(view: ResourceView, graph: Graph, id: string): GraphNode {
 /** Rates are counted for each resource, so an edge has one only where it carries all of a queue's messages of one sort. */
 function rateOf(edge: Edge, stats: ReadonlyMap<GraphNode, ResourceStats>): number | undefined {
   const { from, to, relation } = edge;
+  if (edge.inactive !== undefined) return undefined;
   if (relation === 'dead-letter') return stats.get(from)?.deadLetterRate;
   if (to.role === 'endpoint') return stats.get(from)?.outRate;
   const isOnlyInput = to.role === 'queue' && to.edges.every((other) => other === edge || other.to !== to);

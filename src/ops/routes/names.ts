@@ -102,7 +102,8 @@ export function linkToEnd(
     prefixes.find((one) => end.channel.startsWith(one.prefix)) ?? {};
   const chosen = kinds.find((one) => one === end.kind) ?? kind;
   const id = end.channel.slice(prefix.length);
-  return { relation, kind: chosen, id, missingName: id };
+  const missing = lookup.manager.collection(chosen).missingAt?.(end.channel) ?? { id, name: id };
+  return { relation, kind: chosen, id: missing.id, missingName: missing.name };
 }
 
 export function requirementOf({ usesLog, channel }: Resource, access: Access): Requirement {

@@ -108,7 +108,11 @@ export function routeResources(lookup: Lookup, host: RouteHost): ConnectorResour
       usesLog: false,
       owner: record.owner,
       isVisibleTo: (client) => sees(client, source) && sees(client, target),
-      routing: () => ({ links: links(), filter: filterText(definition.filter) }),
+      routing: () => ({
+        links: links(),
+        filter: filterText(definition.filter),
+        inactive: definition.paused === true ? 'paused' : undefined,
+      }),
       describe: () => ({
         definition: {
           ...definition,

@@ -1,39 +1,48 @@
 import type { Topology, TopologyEdge, TopologyNode } from '../api/types.ts';
 import { compact, rate } from '../lib/format.ts';
 
+export const NODES_MAX = 2_000;
+
 export interface DeadLetterQueue {
   readonly queue: TopologyNode;
-  readonly sources: TopologyNode[];
+  /** Some of the `total` sources. */
+  readonly sources: readonly TopologyNode[];
+  readonly total: number;
 }
 
 export function edgesBySource(edges: readonly TopologyEdge[]): ReadonlyMap<string, readonly TopologyEdge[]> {
   return Map.groupBy(edges, ({ from }) => from);
 }
 
-/** The queues in which dead letters end up, the fullest first. AMQP and Pub/Sub send them through an exchange or a topic. */
-export function deadLetterQueues({ nodes, edges }: Topology): readonly DeadLetterQueue[] {
+/** The queues in which dead letters end up, the fullest first. */
+export function deadLetterQueues({ nodes }: Topology): readonly DeadLetterQueue[] {
   const byId = new Map(nodes.map((node) => [node.id, node]));
-  const outgoing = edgesBySource(edges);
-  const found = new Map<string, DeadLetterQueue>();
-  const entryOf = (queue: TopologyNode): DeadLetterQueue => {
-    const entry = found.get(queue.id) ?? { queue, sources: [] };
-    found.set(queue.id, entry);
-    return entry;
-  };
-  for (const node of nodes)
-    if (node.problems.some(({ code }) => code.startsWith('dead-letters'))) entryOf(node);
-  for (const { from, to } of edges.filter(({ relation }) => relation === 'dead-letter')) {
-    const source = byId.get(from);
-    // The loop also visits the ids that it adds.
-    const reached = new Set([to]);
-    for (const id of reached) {
-      const node = byId.get(id);
-      if (node === undefined || source === undefined || node.missing) continue;
-      if (node.role !== 'queue') for (const edge of outgoing.get(id) ?? []) reached.add(edge.to);
-      else if (!entryOf(node).sources.includes(source)) entryOf(node).sources.push(source);
-    }
-  }
-  return [...found.values()].sort((a, b) => (b.queue.stats.ready ?? 0) - (a.queue.stats.ready ?? 0));
+  return nodes
+    .flatMap((queue) => {
+      if (queue.deadLetterSources === undefined) return [];
+      const { ids, total } = queue.deadLetterSources;
+      return { queue, sources: ids.flatMap((id) => byId.get(id) ?? []), total };
+    })
+    .sort((a, b) => (b.queue.stats.ready ?? 0) - (a.queue.stats.ready ?? 0));
+}
+
+/** The resources whose dead letters have nowhere to go, each with the problem that says why. */
+export function strandedSources({
+  nodes,
+  edges,
+}: Topology): readonly { node: TopologyNode; message: string }[] {
+  const missing = new Set(nodes.filter((node) => node.missing).map(({ id }) => id));
+  const withoutTarget = new Set(
+    edges.filter(({ relation, to }) => relation === 'dead-letter' && missing.has(to)).map(({ from }) => from),
+  );
+  return nodes.flatMap((node) =>
+    node.problems
+      .filter(
+        ({ code }) =>
+          code === 'no-dead-letter-queue' || (code === 'missing-target' && withoutTarget.has(node.id)),
+      )
+      .map(({ message }) => ({ node, message })),
+  );
 }
 
 /** Draws an alias between two resources as one edge. It stays a node if nothing leads to it, or if it has a problem. */
@@ -69,20 +78,21 @@ export function withDeadLettersOnParents(topology: Topology, pinned: string): To
   return { ...topology, nodes: [...byId.values()], edges: topology.edges.filter(({ to }) => byId.has(to)) };
 }
 
-/** The ids of the nodes and edges through which messages can reach a node or leave it. */
-export function pathsThrough(id: string, edges: readonly TopologyEdge[]): ReadonlySet<string> {
-  const found = new Set([id]);
-  for (const [near, far] of [
-    ['from', 'to'],
-    ['to', 'from'],
-  ] as const) {
-    const byNode = Map.groupBy(edges, (edge) => edge[near]);
-    const reached = new Set([id]);
-    for (const node of reached)
-      for (const edge of byNode.get(node) ?? []) {
-        reached.add(edge[far]);
-        found.add(edge[far]).add(edge.id);
-      }
+/** The ids of the drawn nodes and edges that stand for a part of `paths`. A group and its edges have ids of their own. */
+export function drawnPaths(
+  drawn: {
+    readonly nodes: readonly (TopologyNode & { members?: readonly TopologyNode[] })[];
+    readonly edges: readonly TopologyEdge[];
+  },
+  paths: Topology,
+): ReadonlySet<string> {
+  const found = new Set([...paths.nodes, ...paths.edges].map(({ id }) => id));
+  for (const { id, members = [] } of drawn.nodes) if (members.some((one) => found.has(one.id))) found.add(id);
+  const parallel = new Set(paths.edges.map(({ from, to }) => `${from} ${to}`));
+  const isGroup = (id: string): boolean => id.startsWith('group:');
+  for (const { id, from, to, label } of drawn.edges) {
+    if (!label?.startsWith('× ') || !found.has(from) || !found.has(to)) continue;
+    if (isGroup(from) || isGroup(to) || parallel.has(`${from} ${to}`)) found.add(id);
   }
   return found;
 }
@@ -93,8 +103,9 @@ export function hubOf({ nodes, edges }: Pick<Topology, 'nodes' | 'edges'>): stri
   return busiest?.[0] ?? nodes[0]?.id ?? '';
 }
 
-export function labelOf({ label, relation }: TopologyEdge): string {
-  if (label !== undefined && label !== '') return label;
+export function labelOf({ label = '', relation, inactive }: TopologyEdge): string {
+  if (inactive !== undefined) return label === '' ? inactive : `${inactive}: ${label}`;
+  if (label !== '') return relation === 'dead-letter' && !label.startsWith('× ') ? `dead: ${label}` : label;
   return relation === 'subscription' || relation === 'binding' ? '' : relation.replace('-', ' ');
 }
 

@@ -158,7 +158,10 @@ function merge(graph: MapGraph, grouping: Grouping, pinned: string): MapGraph {
       from: drawnAs.get(edge.from) ?? edge.from,
       to: drawnAs.get(edge.to) ?? edge.to,
     }));
-  const parallel = Map.groupBy(between, ({ from, to, relation }) => `${from} ${relation} ${to}`);
+  const parallel = Map.groupBy(
+    between,
+    ({ from, to, relation, inactive = '' }) => `${from} ${relation} ${to} ${inactive}`,
+  );
   const edges = [...parallel].flatMap(([id, same]) => {
     const [first, second] = same;
     if (first === undefined || second === undefined) return same;
@@ -169,6 +172,7 @@ function merge(graph: MapGraph, grouping: Grouping, pinned: string): MapGraph {
       from: first.from,
       to: first.to,
       relation: first.relation,
+      ...(first.inactive !== undefined && { inactive: first.inactive }),
       label: `× ${count(same.length)}`,
       rate,
       backlog,

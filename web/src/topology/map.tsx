@@ -1,8 +1,9 @@
 import { useEffect, useState } from 'preact/hooks';
-import type { TopologyEdge, TopologyNode } from '../api/types.ts';
+import type { Topology, TopologyEdge, TopologyNode } from '../api/types.ts';
 import { age, count, nameOf, rate, shorten, typeOf } from '../lib/format.ts';
 import { colorStyle, presentationOf } from '../lib/protocols.ts';
-import { linkWith } from '../lib/route.ts';
+import { linkWith, query } from '../lib/route.ts';
+import { useApi } from '../lib/use-api.ts';
 import { ProblemAlerts } from '../resources/problem-views.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Facts, TypeMark } from '../ui/layout.tsx';
@@ -16,13 +17,15 @@ import {
   type Point,
   type Shape,
 } from './geometry.ts';
-import { figuresOf, flowOf, hubOf, labelOf, pathsThrough } from './graph.ts';
+import { drawnPaths, figuresOf, flowOf, hubOf, labelOf, NODES_MAX } from './graph.ts';
 import type { MapGraph, MapNode } from './groups.ts';
 import { NodeLink } from './node-list.tsx';
 import { useViewport, ZOOM_STEP } from './use-viewport.ts';
 
 const DESCRIPTION =
   'Topology map. Arrow keys move it, and plus and minus zoom. The list view has the same content.';
+const PATHS_MS = 10_000;
+const SCOPE_CHARACTERS = 9;
 const NAME_CHARACTERS = 23;
 const LABEL_CHARACTERS = 22;
 const LABEL_CHARACTER_PX = 6.4;
@@ -95,7 +98,13 @@ export function TopologyMap(props: {
   );
   const [selectedId, select] = useState('');
   const selected = topology.nodes.find(({ id }) => id === selectedId);
-  const paths = selected && pathsThrough(selected.id, topology.edges);
+  const { data: found } = useApi<Topology>(
+    selected && `topology${query({ focus: selected.id, paths: 'true', max: NODES_MAX })}`,
+    PATHS_MS,
+  );
+  // The answer for an earlier selection stays until the next one has loaded.
+  const paths =
+    found !== undefined && found.nodes[0]?.id === selected?.id ? drawnPaths(topology, found) : undefined;
   if (result === 'failed')
     return <Alert tone="error">The map could not be drawn. Use the list, or narrow the search.</Alert>;
   return (
@@ -159,7 +168,9 @@ function Edge(props: {
   const width = labelWidthOf(edge);
   const isFlowing = (edge.rate ?? 0) > 0;
   return (
-    <g class={`edge ${edge.relation}${isFlowing ? ' flowing' : ''}${isDimmed ? ' dimmed' : ''}`}>
+    <g
+      class={`edge ${edge.relation}${isFlowing ? ' flowing' : ''}${edge.inactive === undefined ? '' : ' inactive'}${isDimmed ? ' dimmed' : ''}`}
+    >
       <title>{labelOf(edge)}</title>
       <path d={curveThrough(points)} marker-end="url(#arrow)" />
       <g transform={`translate(${label.x} ${label.y})`}>
@@ -198,6 +209,7 @@ function Node(props: {
 }) {
   const { node, at, isMarked, isDimmed, choose } = props;
   const hasProblem = node.problems.length > 0;
+  const scope = node.scope === undefined ? '' : ` ${shorten(node.scope, SCOPE_CHARACTERS)}`;
   const classes = [
     'node',
     hasProblem && 'problem',
@@ -213,13 +225,17 @@ function Node(props: {
       onClick={choose}
     >
       <title>
-        {[`${node.type} ${node.name}`, ...node.problems.map(({ message }) => message)].join('\n')}
+        {[
+          `${node.type} ${node.name}${node.scope === undefined ? '' : ` in ${node.scope}`}`,
+          ...node.problems.map(({ message }) => message),
+        ].join('\n')}
       </title>
       {node.members && <rect class="pile" x="5" y="5" width={NODE_WIDTH} height={NODE_HEIGHT} rx="9" />}
       <rect width={NODE_WIDTH} height={NODE_HEIGHT} rx="9" />
       <circle class="protocol" cx="15" cy="18" r="4" />
       <text class="name" x="26" y="22.5">
-        {shorten(shortNameOf(node), NAME_CHARACTERS)}
+        {shorten(shortNameOf(node), NAME_CHARACTERS - scope.length)}
+        <tspan class="scope">{scope}</tspan>
       </text>
       <text x="11" y="39">
         {presentationOf(node.kind)?.shortTitle ?? typeOf(node)}

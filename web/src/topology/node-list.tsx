@@ -8,7 +8,12 @@ import { edgesBySource, flowOf, labelOf } from './graph.ts';
 
 export function NodeLink({ node }: { readonly node: TopologyNode }) {
   if (node.resourceId === undefined || node.missing) return <b>{nameOf(node)}</b>;
-  return <a href={linkTo(node.kind, node.resourceId)}>{nameOf(node)}</a>;
+  return (
+    <>
+      <a href={linkTo(node.kind, node.resourceId)}>{nameOf(node)}</a>
+      {node.scope !== undefined && <small> {node.scope}</small>}
+    </>
+  );
 }
 
 /** The map's content as a table, for keyboards, screen readers and phones. Resources with problems come first. */

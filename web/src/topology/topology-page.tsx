@@ -1,3 +1,4 @@
+import { hasStatus } from '../api/client.ts';
 import type { Pairs, Topology } from '../api/types.ts';
 import { count, plural } from '../lib/format.ts';
 import { linkWith, query } from '../lib/route.ts';
@@ -8,13 +9,12 @@ import { SearchBox } from '../ui/inputs.tsx';
 import { Card, PageHeader, Tabs } from '../ui/layout.tsx';
 import { Alert, Await, Empty } from '../ui/states.tsx';
 import { offsetOf } from '../ui/table.tsx';
-import { withAliasesAsEdges, withDeadLettersOnParents } from './graph.ts';
+import { NODES_MAX, withAliasesAsEdges, withDeadLettersOnParents } from './graph.ts';
 import { openGroups } from './groups.ts';
 import { TopologyMap } from './map.tsx';
 import { NodeList } from './node-list.tsx';
 
 const EVERY_MS = 3_000;
-const NODES_MAX = 2_000;
 /** Between the ids of the opened groups in the address. No id contains it. */
 const GROUP_SEPARATOR = '\n';
 const UNGROUPED = 'none';
@@ -28,7 +28,8 @@ export function TopologyPage({ params }: { readonly params: Pairs }) {
     `topology${query({ search, focus, paths: focus && 'true', max: NODES_MAX })}`,
     EVERY_MS,
   );
-  const problems = loaded.data?.nodes.filter((node) => node.problems.length > 0).length ?? 0;
+  const isGone = focus !== '' && hasStatus(loaded.error, 404);
+  const problems = isGone ? 0 : (loaded.data?.nodes.filter((node) => node.problems.length > 0).length ?? 0);
   const tabs = Object.entries({ map: 'Map', list: 'List' }).map(([key, title]) => ({
     title,
     href: linkWith({ view: key }),
@@ -55,31 +56,37 @@ export function TopologyPage({ params }: { readonly params: Pairs }) {
           )}
           <Tabs look="segments" label="View" tabs={tabs} />
         </div>
-        <Await of={loaded}>
-          {(topology) => {
-            if (topology.nodes.length === 0)
-              return search + focus === '' ? (
-                <FirstMessage title="Nothing to draw yet" />
-              ) : (
-                <Empty icon="search" title="No matches" />
-              );
-            return (
-              <>
-                {topology.truncated && (
-                  <Alert>
-                    Showing {count(topology.nodes.length)} of {count(topology.total)} resources, those with
-                    problems first. Search to see others.
-                  </Alert>
-                )}
-                {view === 'list' ? (
-                  <NodeList topology={topology} offset={offsetOf(page)} />
+        {isGone ? (
+          <Empty icon="search" title="This resource does not exist">
+            <p>It has been deleted, or you may no longer see it.</p>
+          </Empty>
+        ) : (
+          <Await of={loaded}>
+            {(topology) => {
+              if (topology.nodes.length === 0)
+                return search + focus === '' ? (
+                  <FirstMessage title="Nothing to draw yet" />
                 ) : (
-                  <GroupedMap topology={topology} params={params} />
-                )}
-              </>
-            );
-          }}
-        </Await>
+                  <Empty icon="search" title="No matches" />
+                );
+              return (
+                <>
+                  {topology.truncated && (
+                    <Alert>
+                      Showing {count(topology.nodes.length)} of {count(topology.total)} resources, those with
+                      problems first. Search to see others.
+                    </Alert>
+                  )}
+                  {view === 'list' ? (
+                    <NodeList topology={topology} offset={offsetOf(page)} />
+                  ) : (
+                    <GroupedMap topology={topology} params={params} />
+                  )}
+                </>
+              );
+            }}
+          </Await>
+        )}
       </Card>
     </>
   );

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Topology, TopologyNode } from '../api/types.ts';
 import { NODE_HEIGHT, NODE_WIDTH } from './geometry.ts';
-import { deadLetterQueues, figuresOf, withAliasesAsEdges } from './graph.ts';
+import { figuresOf, withAliasesAsEdges } from './graph.ts';
 import { openGroups } from './groups.ts';
 import { layOut } from './layout.ts';
 
@@ -19,20 +19,6 @@ function topologyOf(...lines: string[]): Topology {
 }
 
 describe('the topology', () => {
-  it('finds dead-letter queues behind exchanges that are bound in a circle', () => {
-    const topology = topologyOf(
-      'queue:work dead-letter route:a',
-      'route:a binding route:b',
-      'route:b binding route:a',
-      'route:b binding queue:dead',
-    );
-    const found = deadLetterQueues(topology).map(({ queue, sources }) => [
-      queue.name,
-      sources.map(({ name }) => name),
-    ]);
-    expect(found).toEqual([['dead', ['work']]]);
-  });
-
   it('draws an alias between two queues as an edge, and an unused alias as a node', () => {
     const { nodes, edges } = withAliasesAsEdges(
       topologyOf('queue:a alias alias:x', 'alias:x alias queue:b', 'alias:y alias queue:b'),

@@ -4,7 +4,7 @@ import type { Point, Size } from './geometry.ts';
 const MARGIN_PX = 28;
 const [SCALE_MIN, SCALE_MAX, FIT_SCALE_MAX] = [0.03, 2.5, 1.1];
 /** A map that fits only below the first scale opens at the second. */
-const [LEGIBLE_SCALE_MIN, OPENING_SCALE] = [0.5, 0.8];
+const [LEGIBLE_SCALE_MIN, OPENING_SCALE] = [0.9, 1];
 const KEY_STEP_PX = 80;
 const WHEEL_ZOOM = 0.002;
 export const ZOOM_STEP = 1.3;

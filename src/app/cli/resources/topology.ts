@@ -9,6 +9,8 @@ const node = v.looseObject({
   id: v.string(),
   type: v.string(),
   name: v.string(),
+  scope: v.optional(v.string()),
+  deadLetterSources: v.optional(v.looseObject({ ids: v.array(v.string()), total: v.number() })),
   stats: v.looseObject({
     ready: v.optional(v.number()),
     blocked: v.optional(v.number()),
@@ -22,6 +24,7 @@ const edge = v.looseObject({
   to: v.string(),
   relation: v.string(),
   label: v.optional(v.string()),
+  inactive: v.optional(v.string()),
   rate: v.optional(v.number()),
   backlog: v.optional(v.number()),
 });
@@ -56,9 +59,14 @@ export function topologyCommand(program: Command, terminal: Terminal): void {
 }
 
 function formatTopology({ nodes, edges, brokerProblems = [] }: v.InferOutput<typeof topology>): string {
-  const labels = new Map(nodes.map(({ id, type, name }) => [id, `${type} ${name}`]));
+  const labels = new Map(
+    nodes.map(({ id, type, name, scope }) => [
+      id,
+      `${type} ${name}${scope === undefined ? '' : ` in ${scope}`}`,
+    ]),
+  );
   const lines = nodes.flatMap(
-    ({ id, type, name, stats: { ready = 0, blocked = 0, inRate = 0, lag = 0 }, problems: found }) => {
+    ({ id, deadLetterSources, stats: { ready = 0, blocked = 0, inRate = 0, lag = 0 }, problems: found }) => {
       const stats = [
         ...(ready > 0 ? [`${ready} ready`] : []),
         ...(blocked > 0 ? [`${blocked} of them blocked`] : []),
@@ -66,13 +74,14 @@ function formatTopology({ nodes, edges, brokerProblems = [] }: v.InferOutput<typ
         ...(inRate > 0 ? [`${inRate}/s`] : []),
       ];
       return [
-        `${type} ${name}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
+        `${labels.get(id) ?? id}${stats.length > 0 ? ` (${stats.join(', ')})` : ''}`,
         ...edges
           .filter(({ from }) => from === id)
-          .map(({ to, relation, label, rate = 0, backlog }) => {
+          .map(({ to, relation, label, inactive, rate = 0, backlog }) => {
             const traffic = backlog === undefined ? '' : ` (${rate}/s, backlog ${backlog})`;
-            return `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]${traffic}`;
+            return `  -> ${labels.get(to) ?? to} [${relation}${label === undefined ? '' : ` ${label}`}]${traffic}${inactive === undefined ? '' : ` (${inactive})`}`;
           }),
+        ...formatSources(deadLetterSources, labels),
         ...found.map(({ message }) => `  ! ${message}`),
       ];
     },
@@ -80,4 +89,14 @@ function formatTopology({ nodes, edges, brokerProblems = [] }: v.InferOutput<typ
   return [...brokerProblems.map(({ message }) => `! ${message}`), ...lines]
     .map((line) => `${escapeLine(line)}\n`)
     .join('');
+}
+
+function formatSources(
+  sources: v.InferOutput<typeof node>['deadLetterSources'],
+  labels: ReadonlyMap<string, string>,
+): readonly string[] {
+  if (sources === undefined || sources.total === 0) return [];
+  const { ids, total } = sources;
+  const more = total > ids.length ? ` and ${total - ids.length} more` : '';
+  return [`  <- dead letters of ${ids.map((id) => labels.get(id) ?? id).join(', ')}${more}`];
 }

@@ -16,6 +16,7 @@ import {
 } from '../../kit/resources/resources.ts';
 import { DELAYS_SUFFIX, type AmqpConfig } from '../config.ts';
 import { AMQP_BINDING, AMQP_EXCHANGE, AMQP_QUEUE } from './kinds.ts';
+import { bindingOnward, deadLettersOnward } from './onward.ts';
 import { fieldToJson, tableToJson } from '../mapping/json-headers.ts';
 import { AMQP_FORMAT } from '../mapping/message-format.ts';
 import { tagsOfPortable } from '../mapping/neutral-view.ts';
@@ -31,7 +32,7 @@ const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitM
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
 export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]): ConnectorResources {
   const mapping = new QueueChannelMapping({ defaultVhost: config.defaultVhost, strict: config.strictNames });
-  const collection = collectionsIn(vhosts);
+  const collection = collectionsIn(vhosts, mapping);
   return {
     collections: [
       collection(
@@ -49,8 +50,7 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
       {
         format: AMQP_FORMAT,
         quotedInTrace: ({ resource, reason = '' }) => {
-          if (!resource.startsWith(PREFIX)) return [];
-          const vhost = vhosts().find(({ name }) => resource.startsWith(mapping.ruleChannel(name, '')));
+          const vhost = resource.startsWith(PREFIX) ? vhostAt(vhosts(), mapping, resource) : undefined;
           if (vhost === undefined) return [];
           return Array.from(
             reason.matchAll(QUOTED_NAME),
@@ -93,7 +93,7 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
  * Returns the function that makes a collection. `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
  * may link to a queue or exchange of that virtual host.
  */
-function collectionsIn(vhosts: () => readonly Vhost[]) {
+function collectionsIn(vhosts: () => readonly Vhost[], mapping: QueueChannelMapping) {
   return (
     kind: string,
     description: KindDescription,
@@ -115,6 +115,12 @@ function collectionsIn(vhosts: () => readonly Vhost[]) {
           for (const resource of resourcesIn(vhost, [name, ...more])) if (resource.id === id) return resource;
         return undefined;
       },
+      missingAt(channel) {
+        const vhost = vhostAt(vhosts(), mapping, channel)?.name;
+        if (vhost === undefined) return undefined;
+        const name = unescape(channel.slice(mapping.ruleChannel(vhost, '').length));
+        return { id: resourceKey(vhost, name), name };
+      },
       linkedTo(relation, target) {
         const vhostName = percentDecode(target.id.slice(0, target.id.indexOf('/')));
         const vhost = vhosts().find(({ name }) => name === vhostName);
@@ -122,6 +128,18 @@ function collectionsIn(vhosts: () => readonly Vhost[]) {
       },
     };
   };
+}
+
+function vhostAt(
+  vhosts: readonly Vhost[],
+  mapping: QueueChannelMapping,
+  channel: ChannelName,
+): Vhost | undefined {
+  return vhosts.find(({ name }) => channel.startsWith(mapping.ruleChannel(name, '')));
+}
+
+function scopeOf(vhost: string): string | undefined {
+  return vhost === '/' ? undefined : vhost;
 }
 
 /** All bindings, or those of the endpoint with fewer bindings, if the parts of an id name a source and a destination. */
@@ -191,17 +209,30 @@ export function deadLetterTargetOf({
   return key && { kind: 'amqp-queue', name: String(fieldToJson(key)) };
 }
 
-function queue({ name: vhost }: Vhost, one: Queue): Resource {
+function queue(host: Vhost, one: Queue): Resource {
+  const { name: vhost } = host;
   const { name, channel, durable, autoDelete } = one;
   const routing = (): ResourceRouting => {
     const target = deadLetterTargetOf(one);
-    return { links: target ? linkTo('dead-letter', target.kind, resourceKey(vhost, target.name)) : [] };
+    if (target === undefined) return { links: [] };
+    return {
+      links: linkTo('dead-letter', target.kind, resourceKey(vhost, target.name)),
+      onward: () => (target.kind === 'amqp-exchange' ? deadLettersOnward(host, one, target.name) : undefined),
+    };
   };
   const describe: Resource['describe'] = () => ({
     definition: { name, vhost, durable, autoDelete, arguments: tableToJson(one.arguments) },
     links: routing().links,
   });
-  const common = { kind: 'amqp-queue', id: resourceKey(vhost, name), name, channel, describe, routing };
+  const common = {
+    kind: 'amqp-queue',
+    id: resourceKey(vhost, name),
+    name,
+    scope: scopeOf(vhost),
+    channel,
+    describe,
+    routing,
+  };
   return one.type === 'stream'
     ? { ...common, type: 'AMQP stream', role: 'topic', usesLog: true, keepsMetadata: true }
     : {
@@ -221,6 +252,7 @@ function exchange(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Exc
     id: resourceKey(vhost, name),
     type: 'AMQP exchange',
     name,
+    scope: scopeOf(vhost),
     channel: mapping.ruleChannel(vhost, name),
     role: 'route',
     usesLog: false,
@@ -232,7 +264,8 @@ function exchange(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Exc
   };
 }
 
-function binding(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Binding): Resource {
+function binding(mapping: QueueChannelMapping, host: Vhost, one: Binding): Resource {
+  const { name: vhost } = host;
   const {
     source,
     routingKey,
@@ -249,6 +282,7 @@ function binding(mapping: QueueChannelMapping, { name: vhost }: Vhost, one: Bind
       ...linkTo('target', `amqp-${destinationType}`, resourceKey(vhost, destination)),
     ],
     filter,
+    onward: () => bindingOnward(host, one),
   });
   return {
     kind: 'amqp-binding',

@@ -37,6 +37,10 @@ const SYSTEM_EXCHANGES: readonly (readonly [string, ExchangeType, boolean])[] = 
 const NO_BINDINGS: ReadonlySet<Binding> = new Set();
 const EMPTY_LIST: BindingList = { bindings: [], leadsToExchange: false };
 
+/** Flags for what a binding has done with a message: it has led to a queue, and its destination is an exchange. */
+const ROUTED = 1;
+const MATCHED_EXCHANGE = 2;
+
 /** The state of routing one message. */
 interface Walk {
   readonly keys: readonly string[];
@@ -45,6 +49,14 @@ interface Walk {
   readonly isGone?: ((queue: Queue) => boolean) | undefined;
   /** Whether each exchange has led to a queue. It is false until that is known, so a cycle alone routes nothing. */
   readonly visited: Map<string, boolean>;
+  readonly survey?: Survey;
+}
+
+/** Stands in for a message of which only a part is known. */
+export interface Survey {
+  /** The bindings that it can take. One that is not certain does not keep it from the alternate exchange. */
+  bindingsOf(exchange: Exchange, table: BindingTable): Iterable<readonly [Binding, isCertain: boolean]>;
+  noteAlternate(exchange: Exchange): void;
 }
 
 export interface VhostRules {
@@ -301,29 +313,59 @@ export class Vhost {
     return [...walk.visited.keys()].flatMap((name) => this.exchanges.get(name) ?? []);
   }
 
+  /** Like `route`, and returns whether any queue can be reached. */
+  survey(exchange: Exchange, key: string, survey: Survey): boolean {
+    const walk: Walk = {
+      keys: [key],
+      properties: () => ({}),
+      reached: new Set(),
+      visited: new Map(),
+      survey,
+    };
+    this.#follow(exchange, walk);
+    return walk.reached.size > 0;
+  }
+
   /** Returns whether the exchange leads to a queue, even one that another path has reached already. */
   #follow(exchange: Exchange, walk: Walk): boolean {
     walk.visited.set(exchange.name, false);
-    let isRouted = false;
     const table = this.#sources.get(exchange.name);
-    let hasMatchedExchange = false;
-    // As in RabbitMQ, a message with several keys still takes only one binding of such an exchange.
-    const keys = routingTypeOf(exchange) === 'x-modulus-hash' ? walk.keys.slice(0, 1) : walk.keys;
-    for (const key of keys) {
-      for (const { destination } of table?.match(exchange, key, walk.properties) ?? NO_BINDINGS) {
-        const { kind, name } = destination;
-        if (kind === 'exchange') hasMatchedExchange = true;
-        if (kind === 'queue' ? this.#reachQueue(name, walk) : this.#followName(name, walk)) isRouted = true;
-      }
-    }
+    const matched = table === undefined ? 0 : this.#followBindings(exchange, table, walk);
+    let isRouted = (matched & ROUTED) !== 0;
     if (this.bridgeQueue?.takes(exchange, walk.keys[0] ?? '') === true) {
       walk.reached.add(this.bridgeQueue.queue);
       isRouted = true;
     }
-    if (exchange.alternate !== undefined && !(hasMatchedExchange && this.rules.alternateOnlyIfUnmatched))
-      isRouted ||= this.#followName(exchange.alternate, walk);
+    const isSettled = isRouted || ((matched & MATCHED_EXCHANGE) !== 0 && this.rules.alternateOnlyIfUnmatched);
+    if (exchange.alternate !== undefined && !isSettled) {
+      walk.survey?.noteAlternate(exchange);
+      isRouted = this.#followName(exchange.alternate, walk);
+    }
     walk.visited.set(exchange.name, isRouted);
     return isRouted;
+  }
+
+  /** Returns the flags of all bindings that the message takes. */
+  #followBindings(exchange: Exchange, table: BindingTable, walk: Walk): number {
+    let flags = 0;
+    if (walk.survey !== undefined) {
+      for (const [binding, isCertain] of walk.survey.bindingsOf(exchange, table)) {
+        const own = this.#followBinding(binding, walk);
+        if (isCertain) flags |= own;
+      }
+      return flags;
+    }
+    // As in RabbitMQ, a message with several keys still takes only one binding of such an exchange.
+    const keys = routingTypeOf(exchange) === 'x-modulus-hash' ? walk.keys.slice(0, 1) : walk.keys;
+    for (const key of keys)
+      for (const binding of table.match(exchange, key, walk.properties))
+        flags |= this.#followBinding(binding, walk);
+    return flags;
+  }
+
+  #followBinding({ destination: { kind, name } }: Binding, walk: Walk): number {
+    if (kind === 'queue') return this.#reachQueue(name, walk) ? ROUTED : 0;
+    return MATCHED_EXCHANGE | (this.#followName(name, walk) ? ROUTED : 0);
   }
 
   #followName(name: string, walk: Walk): boolean {

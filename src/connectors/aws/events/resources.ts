@@ -136,7 +136,11 @@ function rule(config: AwsConfig, key: string, record: RuleRecord): Resource {
       ...linkTo('source', 'eventbridge-bus', busKey),
       ...linkTo('target', 'eventbridge-archive', record.archive),
     ];
-    return { links: [...own, ...links], endpoints };
+    return {
+      links: [...own, ...links],
+      endpoints,
+      inactive: record.state === 'DISABLED' ? 'disabled' : undefined,
+    };
   };
   return {
     kind: 'eventbridge-rule',

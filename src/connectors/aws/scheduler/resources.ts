@@ -134,7 +134,12 @@ function schedule(config: AwsConfig, key: string, record: ScheduleRecord): Resou
         queueKeyOfArn(config, settings.Target.DeadLetterConfig?.Arn ?? ''),
       ),
     );
-    return { links, endpoints, filter: settings.ScheduleExpression };
+    return {
+      links,
+      endpoints,
+      filter: settings.ScheduleExpression,
+      inactive: settings.State === 'DISABLED' ? 'disabled' : undefined,
+    };
   };
   return {
     kind: 'scheduler-schedule',

@@ -73,6 +73,8 @@ export interface ResourceCollection {
   /** Of a kind that traces name in the events of another resource, as they name a topic's consumer groups. */
   readonly hiddenInTrace?: HiddenInTrace;
   readonly quotedInTrace?: QuotedInTrace;
+  /** The id and the name of a resource that does not exist. Absent: both are the channel without its prefix. */
+  readonly missingAt?: (channel: ChannelName) => Pick<Resource, 'id' | 'name'> | undefined;
   /** Whether its resources can have a `plan`. */
   readonly hasSchedules?: boolean;
   /** Whether `publish` reads `delayMs`. */
@@ -95,6 +97,8 @@ export interface Resource {
   readonly type: string;
   /** The name that the protocol's clients use. */
   readonly name: string;
+  /** Where `name` is unique, if that is not the protocol's default place: a virtual host. */
+  readonly scope?: string | undefined;
   /** Its name in access rules and, unless it is a `route` or a `reader`, in the admin API. */
   readonly channel: ChannelName;
   /**
@@ -154,6 +158,20 @@ export interface ResourceRouting {
   readonly endpoints?: readonly Endpoint[];
   /** The broker created it, so it is left out of the topology while it is unused. */
   readonly isBuiltIn?: boolean;
+  /** One word for why no message takes its links at the moment, such as `disabled`. */
+  readonly inactive?: string | undefined;
+  /** What happens behind its dead-letter link or, if it has none, behind its target. Absent: a message may take any edge there. */
+  readonly onward?: () => Onward | undefined;
+}
+
+/** What the protocol's own router says of the messages that take one link to an exchange or a topic. */
+export interface Onward {
+  /** The key that all of them have. */
+  readonly label?: string | undefined;
+  /** The ids of the bindings that they can take, and of the exchanges whose alternate they can reach. Absent: all. */
+  readonly hops?: ReadonlySet<string>;
+  /** Present if none of them reaches a queue, whoever asks: the reason, as a sentence fragment. */
+  readonly obstacle?: string | undefined;
 }
 
 /** A destination outside the broker. */

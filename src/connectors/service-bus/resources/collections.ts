@@ -3,6 +3,7 @@ import type { ChannelName } from '../../../core/channel-name.ts';
 import type { RegistryView } from '../../../core/registry/types.ts';
 import type { KindDescription } from '../../kit/resources/resource-kinds.ts';
 import type {
+  Onward,
   ConnectorResources,
   Definition,
   Resource,
@@ -132,6 +133,13 @@ function topicLink({ key }: Entity): ResourceLink {
   return { relation: 'source', kind: TOPIC, id: splitSubscriptionPath(key)?.topic ?? '' };
 }
 
+function deadLettersOnward(registry: RegistryView, { settings }: Entity): Onward | undefined {
+  const path = settings.forwardDeadLetteredMessagesTo;
+  const target = path === '' ? undefined : findEntity(registry, path);
+  if (target?.kind !== 'topic' || subscriptionsOf(registry, target).length > 0) return undefined;
+  return { obstacle: `they are forwarded to the topic '${target.path}', which has no subscription` };
+}
+
 function entityResource(registry: RegistryView, entity: Entity): Resource {
   const { kind, key, path, channel, settings } = entity;
   const outgoing = (): readonly ResourceLink[] =>
@@ -153,7 +161,7 @@ function entityResource(registry: RegistryView, entity: Entity): Resource {
     subscriptionCount: kind === 'topic' ? () => subscriptionsOf(registry, entity).length : undefined,
     queueDeletion: `Delete the ${kind} with a Service Bus administration client, or as a resource.`,
     // A subscription's rules are its edges from the topic.
-    routing: () => ({ links: outgoing() }),
+    routing: () => ({ links: outgoing(), onward: () => deadLettersOnward(registry, entity) }),
     describe: () => ({
       definition: definitionOf(entity),
       links: kind === 'subscription' ? [topicLink(entity), ...outgoing()] : outgoing(),
@@ -220,7 +228,11 @@ function ruleResource(subscription: Entity, rule: Rule): Resource {
     channel,
     role: 'route',
     usesLog: false,
-    routing: () => ({ links, filter: filterText(rule) }),
+    routing: () => ({
+      links,
+      filter: filterText(rule),
+      inactive: ['Disabled', 'SendDisabled'].includes(subscription.settings.status) ? 'disabled' : undefined,
+    }),
     describe() {
       const { topic, name } = splitSubscriptionPath(path) ?? {};
       return { definition: { topic, subscription: name, ...definitionOfRule(rule) }, links };

@@ -323,6 +323,13 @@ export const Topology = object({
       role: choice(['queue', 'topic', 'route', 'reader', 'endpoint']),
       ...CHANNEL,
       ...MISSING,
+      scope: v.optional(text('Its virtual host, unless that is the default one.')),
+      deadLetterSources: v.optional(
+        object(
+          { ids: list(text(), 'The first few nodes whose dead letters can reach it.'), total: integer() },
+          'Present for a dead-letter queue. It has no sources if it only holds dead letters from earlier.',
+        ),
+      ),
       stats: ResourceStats,
       problems: PROBLEMS,
     }),
@@ -345,6 +352,9 @@ export const Topology = object({
       ...LABEL,
       resource: v.optional(
         object(KEY, 'The route, SNS subscription or AMQP binding that the edge stands for.'),
+      ),
+      inactive: v.optional(
+        text('Why no message takes it now: `paused`, `disabled`, `detached` or `unconfirmed`.'),
       ),
       rate: v.optional(number('Messages per second.')),
       backlog: v.optional(integer('Of a route: the messages that it has yet to take to its target.')),

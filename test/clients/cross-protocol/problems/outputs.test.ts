@@ -84,6 +84,8 @@ describe('a growing backlog says when it will reach', () => {
     const scene = newScene();
     const client = await scene.connect(amqp);
     await client.channel.assertQueue(scene.name, { arguments: settings });
+    await client.channel.assertQueue(`${scene.name}-dead`);
+    await client.channel.bindQueue(`${scene.name}-dead`, 'amq.direct', scene.name);
     const consumer = await client.consume(scene.name, { prefetch: 0 });
     const seen = await scene.steps(4, async () => {
       await client.send(scene.name, bodies(10));

@@ -1224,6 +1224,11 @@ export type Topology = {
     readonly role: "queue" | "topic" | "route" | "reader" | "endpoint";
     /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
     /** Something links to it, but it does not exist. */ readonly missing?: boolean;
+    /** Its virtual host, unless that is the default one. */ readonly scope?: string;
+    /** Present for a dead-letter queue. It has no sources if it only holds dead letters from earlier. */ readonly deadLetterSources?: {
+      /** The first few nodes whose dead letters can reach it. */ readonly ids: ReadonlyArray<string>;
+      readonly total: number;
+    };
     readonly stats: ResourceStats;
     /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
   }>;
@@ -1237,6 +1242,7 @@ export type Topology = {
       readonly kind: string;
       readonly id: string;
     };
+    /** Why no message takes it now: `paused`, `disabled`, `detached` or `unconfirmed`. */ readonly inactive?: string;
     /** Messages per second. */ readonly rate?: number;
     /** Of a route: the messages that it has yet to take to its target. */ readonly backlog?: number;
   }>;
