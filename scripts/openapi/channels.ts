@@ -6,6 +6,8 @@ import { streamQuery } from '../../src/ops/api/channels/event-streams.ts';
 import { eventsQuery } from '../../src/ops/api/channels/logs.ts';
 import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-json.ts';
 import { settleBody } from '../../src/ops/api/queues/leases.ts';
+import { reportQuery } from '../../src/ops/api/resources/resource-requests.ts';
+import { REPORT } from './resources.ts';
 import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.ts';
 import { groupsQuery } from '../../src/ops/api/queues/groups.ts';
 import { fromShape, named, query, type Topic } from './schema.ts';
@@ -55,8 +57,8 @@ export const QUEUES: Topic = {
     'DELETE /api/v1/queues/{channel}': {
       id: 'deleteQueue',
       summary: 'Delete a queue that no connector manages',
-      query: query(deleteQuery, { force: 'Delete it even if it has messages or consumers.' }),
-      responses: { 200: ['Deleted.', 'RemovedMessages'] },
+      query: query(deleteQuery, { force: 'Delete it even if it has messages or consumers.', ...REPORT }),
+      responses: { 200: ['Deleted.', 'QueueRemoval'] },
       errors: [404, 412],
     },
     'POST /api/v1/queues/{channel}/messages': {
@@ -97,11 +99,12 @@ export const QUEUES: Topic = {
     'POST /api/v1/queues/{channel}/purge': {
       id: 'purgeQueue',
       summary: "Delete a queue's messages",
+      query: query(reportQuery, REPORT),
       body: fromShape(purgeBody, {
         delayed: 'Also the delayed messages.',
         inFlight: 'Also the messages in flight.',
       }),
-      responses: { 200: ['Purged.', 'RemovedMessages'] },
+      responses: { 200: ['Purged.', 'QueueRemoval'] },
       errors: [404],
     },
     'POST /api/v1/queues/{channel}/move': {

@@ -9,8 +9,11 @@ import {
   searchQuery,
   topologyQuery,
 } from '../../src/ops/api/resources/resource-routes.ts';
+import { dryRunBody } from '../../src/ops/api/resources/dry-run-route.ts';
+import { reportQuery } from '../../src/ops/api/resources/resource-requests.ts';
 import { fromShape, query, type Topic } from './schema.ts';
 
+export const REPORT = { report: 'Adds `report` to the answer: what was done, in the form of a dry run.' };
 const RUN_DESCRIPTION = 'While the answer has no `result`, ask again with its `id`.';
 const DECLARATIONS_BODY = fromShape(declarationsBody, {
   files:
@@ -47,7 +50,11 @@ export const RESOURCES: Topic = {
       id: 'createResource',
       summary: 'Create a resource',
       body: 'Definition',
-      responses: { 201: ['The resource.', 'ResourceDetail'] },
+      query: query(reportQuery, REPORT),
+      responses: {
+        200: ['It existed already, and its protocol accepts that.', 'ChangedResource'],
+        201: ['The resource.', 'ChangedResource'],
+      },
       errors: [404, 409, 412],
     },
     'GET /api/v1/resources/{kind}/{id}': {
@@ -59,8 +66,10 @@ export const RESOURCES: Topic = {
     'PATCH /api/v1/resources/{kind}/{id}': {
       id: 'updateResource',
       summary: "Change the given fields of a resource's definition",
+      description: '`null` returns a field to its default, and removes an entry of a map.',
+      query: query(reportQuery, REPORT),
       body: 'Definition',
-      responses: { 200: ['The resource.', 'ResourceDetail'] },
+      responses: { 200: ['The resource.', 'ChangedResource'] },
       errors: [404, 412],
     },
     'DELETE /api/v1/resources/{kind}/{id}': {
@@ -68,16 +77,34 @@ export const RESOURCES: Topic = {
       summary: 'Delete a resource with its messages',
       query: query(deleteQuery, {
         ifEmpty: 'Keep a resource that holds messages, and answer 412.',
+        ...REPORT,
       }),
-      responses: { 204: ['Deleted.'] },
+      responses: { 200: ['Deleted, with `report=true`.', 'DeletedResource'], 204: ['Deleted.'] },
       errors: [404, 412],
     },
     'POST /api/v1/resources/{kind}/{id}/purge': {
       id: 'purgeResource',
       summary: "Delete a queue's ready and delayed messages, or the records of a topic with partitions",
+      query: query(reportQuery, REPORT),
       body: fromShape(purgeBody, { inFlight: 'Also the messages in flight.' }),
-      responses: { 200: ['Purged.', 'PurgeResult'] },
+      responses: { 200: ['Purged.', 'PurgedResource'] },
       errors: [404],
+    },
+    'POST /api/v1/dry-runs': {
+      id: 'dryRun',
+      summary: 'Show what creating, updating, deleting or purging a resource would do',
+      description: "It needs the action's rights, fails as the action would, and changes nothing.",
+      body: fromShape(dryRunBody, {
+        id: 'Not for `create`.',
+        queue:
+          'For `delete` and `purge`, in place of `kind` and `id`: a channel name, as in the routes of queues.',
+        definition: 'The body of the `create` or `update` request.',
+        ifEmpty: 'For `delete`.',
+        inFlight: 'For `purge`.',
+        delayed: 'For `purge` with `queue`.',
+      }),
+      responses: { 200: ['What it would do.', 'ActionReport'] },
+      errors: [404, 409, 412],
     },
     'POST /api/v1/declarations/plan': {
       id: 'planDeclarations',

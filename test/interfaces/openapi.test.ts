@@ -170,12 +170,27 @@ async function resources(api: Api): Promise<void> {
     ...orders,
     body: { attributes: { VisibilityTimeout: 60 } },
   });
-  await api('POST /resources/{kind}/{id}/purge', 200, { ...orders, body: { inFlight: true } });
+  await api('POST /dry-runs', 200, { body: { action: 'delete', kind: 'sqs-queue', id: 'orders' } });
+  await api('POST /resources/{kind}/{id}/purge', 200, {
+    ...orders,
+    query: { report: 'true' },
+    body: { inFlight: true },
+  });
   await api('GET /resources/{kind}/{id}/history', 200, orders);
   await api('GET /history', 200);
   await api('GET /queues/{channel}/groups', 200, { ...ORDERS, query: { max: 5 } });
   await api('GET /problems', 200, { query: { max: 50 } });
   await api('GET /topology', 200, { query: { max: 50 } });
+  for (const status of [201, 200])
+    await api('POST /resources/{kind}', status, {
+      path: ['native-queue'],
+      query: { report: 'true' },
+      body: { name: 'twice' },
+    });
+  await api('DELETE /resources/{kind}/{id}', 200, {
+    path: ['native-queue', 'twice'],
+    query: { report: 'true' },
+  });
   await api('DELETE /resources/{kind}/{id}', 204, { path: ['alias', 'other'] });
   await api('GET /resources/{kind}/{id}', 404, { path: ['alias', 'other'] });
 }

@@ -43,7 +43,6 @@ const PUB_SUB: ProtocolDescription = {
       list: 'queues',
       shortTitle: 'Subscription',
       sendOptions: [],
-      form: { essentialFields: ['deadLetterPolicy.deadLetterTopic'] },
     },
   ],
 };

@@ -118,10 +118,8 @@ interface SubscribeDialog {
 
 /** How the values of a form become a definition. Paths are separated by dots. */
 interface FormRules {
-  /** The values in this structure are sent as text whatever their type, and an empty text removes one. */
+  /** The values in this structure are sent as text whatever their type. */
   readonly textStructure?: string;
-  /** Emptying one of these fields removes the whole structure that holds it. */
-  readonly essentialFields?: readonly string[];
   /** A structure that only sets another field. The form offers that field in place of the structure. */
   readonly shorthand?: { readonly structure: string; readonly sets: string };
 }

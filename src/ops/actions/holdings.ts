@@ -11,6 +11,8 @@ export const NOTHING: Counts = { ready: 0, delayed: 0, inFlight: 0, deadLetters:
 export interface Store {
   readonly kind: 'queue' | 'dead-letters' | 'log';
   readonly channel: ChannelName;
+  /** Only the broker itself consumes from it. */
+  readonly isInternal?: boolean;
 }
 
 /** A store as it is at one moment. */
@@ -24,8 +26,9 @@ export interface Holding extends Store {
 }
 
 /** Undefined if the store does not exist. Its counts are those of the last `refresh`. */
-export function holdingOf(broker: BrokerView, { kind, channel }: Store): Holding | undefined {
-  const basics = { kind, channel, real: broker.resolve(channel) };
+export function holdingOf(broker: BrokerView, store: Store): Holding | undefined {
+  const { kind, channel } = store;
+  const basics = { ...store, real: broker.resolve(channel) };
   if (kind === 'log') {
     const stats = broker.logStats(channel);
     if (stats === undefined) return undefined;

@@ -20,7 +20,7 @@ export function tenseOf(dryRun: boolean): Tense {
 
 export function countOf(count: number, noun: string): string {
   const plural = noun.endsWith('s') ? `${noun}es` : `${noun}s`;
-  return `${count.toLocaleString('en-US')} ${count === 1 ? noun : plural}`;
+  return `${count} ${count === 1 ? noun : plural}`;
 }
 
 export function joined(parts: readonly string[]): string {
@@ -35,9 +35,7 @@ export function sentence(text: string): string {
 export function describeCounts(counts: Counts): string {
   const states = STATES.filter(([state]) => counts[state] > 0);
   const queued = states.reduce((sum, [state]) => sum + counts[state], 0);
-  const byState = states
-    .map(([state, word]) => `${counts[state].toLocaleString('en-US')} ${word}`)
-    .join(', ');
+  const byState = states.map(([state, word]) => `${counts[state]} ${word}`).join(', ');
   const isPlain = queued === counts.ready;
   return joined([
     ...(queued > 0 ? [countOf(queued, 'message') + (isPlain ? '' : ` (${byState})`)] : []),
@@ -50,6 +48,6 @@ export function describeCounts(counts: Counts): string {
 export function nameAll(type: string, names: readonly string[]): string {
   const quoted = names.slice(0, NAMED_MAX).map((name) => `'${name}'`);
   if (names.length === 1) return `${type} ${quoted.join('')}`;
-  const more = names.length > NAMED_MAX ? [`${(names.length - NAMED_MAX).toLocaleString('en-US')} more`] : [];
+  const more = names.length > NAMED_MAX ? [`${names.length - NAMED_MAX} more`] : [];
   return `${countOf(names.length, type)} (${joined([...quoted, ...more])})`;
 }

@@ -122,6 +122,11 @@ export class DeclarationHost implements DeclarationAdmin {
     return (await this.#load()).runs.answer(call);
   }
 
+  led(): LedBroker {
+    if (this.#broker !== undefined && !this.#isStopped) return this.#broker;
+    throw new BrokerError('unavailable', 'The broker is starting or stopping. Try again.');
+  }
+
   async differences(client: Client, hasText: (name: string) => boolean): Promise<readonly Difference[]> {
     const isUsed =
       (this.#broker?.live.broker.registry.count(FILE_KIND) ?? 0) > 0 || this.#leader !== undefined;

@@ -4,7 +4,7 @@ import { declareService, type Call } from '../../core/ports/services.ts';
 import type { Json } from '../api/responses/json.ts';
 import type { Caller } from '../resources/types.ts';
 import type { EncodedLists } from './encoded-lists.ts';
-import type { DeclarationFile, Difference } from './types.ts';
+import type { DeclarationFile, Difference, LedBroker } from './types.ts';
 import type { NodeVersions, VersionedFile } from './versions.ts';
 
 /** How long a node may take to answer, and to apply another's files. */
@@ -25,6 +25,8 @@ export type RunCall = readonly [Caller, RunRequest | { readonly do: 'poll'; read
 export interface DeclarationAdmin {
   /** Answers `polymq plan` and `apply`. */
   run(call: RunCall): Promise<Json<'DeclarationRun'>>;
+  /** The broker with the way to its scratch copies. Throws `unavailable` unless this node leads the controller. */
+  led(): LedBroker;
   /** The differences that the client may see, of resources with a matching name. A node that does not lead knows none. */
   differences(client: Client, hasText: (name: string) => boolean): Promise<readonly Difference[]>;
 }

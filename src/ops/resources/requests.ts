@@ -1,14 +1,19 @@
-import { notPurgeable } from '../../connectors/kit/resources/resource-manager.ts';
-import type { Definition, Resource, ResourceCollection } from '../../connectors/kit/resources/resources.ts';
-import { BrokerError } from '../../core/errors.ts';
-import { isTable } from '../../input/schemas/read.ts';
-import { countOf, deleteQueue } from '../api/queues/delete-queue.ts';
-import { Resources } from '../api/resources/resources.ts';
+import type { ResourceCollection } from '../../connectors/kit/resources/resources.ts';
+import { dryRun, performAndReport } from '../actions/observe.ts';
+import { perform } from '../actions/perform.ts';
+import { purgeResource, type Purged } from '../actions/purge.ts';
 import type { Json } from '../api/responses/json.ts';
 import { detailOf } from './detail.ts';
 import { listResources } from './list.ts';
 import { topologyOf } from './topology.ts';
-import type { Caller, ResourceKey, ResourceRequest, ResourceServiceParts } from './types.ts';
+import type {
+  Caller,
+  Changed,
+  ResourceChange,
+  ResourceKey,
+  ResourceRequest,
+  ResourceServiceParts,
+} from './types.ts';
 import { protocolOf, ResourceView } from './view.ts';
 import type { ReaderQuery } from '../../connectors/kit/resources/partitions.ts';
 
@@ -22,7 +27,6 @@ export async function runRequest(
     (await parts.open()).withReaders((one) => wantedReaders(request, one));
   const view = await ResourceView.open({ ...parts, open }, caller);
   const { manager, client } = view;
-  const actor = { client, senderId: caller.senderId };
   switch (request.do) {
     case 'kinds':
       return { kinds: manager.kinds.map((kind) => kindJson(view, kind)) } satisfies Json<'ResourceKindList'>;
@@ -34,43 +38,43 @@ export async function runRequest(
       return detailOf(view, manager.get(client, request.key));
     case 'history':
       return parts.history.pointsOf(view.historyKeyOf(manager.get(client, request.key)));
-    case 'create':
-      return detailOf(view, await manager.create(actor, request.kind, request.definition));
-    case 'update':
-      return detailOf(
-        view,
-        await manager.update(actor, request.key, completed(view, request.key, request.changes)),
-      );
-    case 'delete':
-      if (request.ifEmpty === true) await requireEmpty(view, manager.get(client, request.key));
-      if (!view.isPlainQueue(request.key.kind)) return manager.delete(actor, request.key, request.ifEmpty);
-      return deleteQueue(client, await Resources.open(parts, client), {
-        channel: manager.get(client, request.key).channel,
-        force: true,
-        ifEmpty: request.ifEmpty === true,
-      });
-    case 'purge': {
-      const resource = manager.get(client, request.key);
-      if (resource.partitions !== undefined) {
-        const ready = await manager.purge(actor, resource);
-        return { purged: { ready, delayed: 0, inFlight: 0 } } satisfies Json<'PurgeResult'>;
-      }
-      if (resource.role !== 'queue') throw notPurgeable(resource);
-      const scope = { client: caller.senderId, ready: true, delayed: true, inFlight: request.inFlight };
-      return { purged: await client.broker.purge(resource.channel, scope) } satisfies Json<'PurgeResult'>;
+    case 'dry-run': {
+      const { of } = request;
+      if (of.do !== 'purge') return dryRun(view, caller, of);
+      return (await purge(view, caller, { ...of, dryRun: true })).report;
     }
+    case 'purge': {
+      const { purged, report } = await purge(view, caller, { ...request, dryRun: false });
+      return { purged, ...(request.report && { report }) } satisfies Json<'PurgedResource'>;
+    }
+    case 'create':
+    case 'update':
+    case 'delete':
+    case 'delete-queue':
+      return change(view, caller, request);
   }
 }
 
-/** Where an update replaces whole structures, adds the current values of the fields that a structure with changes leaves out. */
-function completed(view: ResourceView, key: ResourceKey, changes: Definition): Definition {
-  const { definition } = view.manager.get(view.client, key).describe();
-  const structures = (view.descriptionOf(key.kind).replacedStructures ?? []).flatMap((name) => {
-    const [current, given] = [definition[name], changes[name]];
-    const isPartial = isTable(current) && isTable(given) && Object.keys(given).length > 0;
-    return isPartial ? [[name, { ...current, ...given }] as const] : [];
-  });
-  return { ...changes, ...Object.fromEntries(structures) };
+function purge(
+  view: ResourceView,
+  { senderId }: Caller,
+  { key, ...scope }: { readonly key: ResourceKey; readonly inFlight: boolean; readonly dryRun: boolean },
+): Promise<Purged> {
+  return purgeResource(view, view.manager.get(view.client, key), { ...scope, delayed: true, senderId });
+}
+
+/** Answers with the resource, unless it is deleted, and with the report if that is asked for. */
+async function change(
+  view: ResourceView,
+  caller: Caller,
+  request: ResourceChange & { readonly report: boolean },
+): Promise<Changed> {
+  const existed =
+    request.do === 'create' && view.manager.existing(request.kind, request.definition) !== undefined;
+  const { resource, report } = request.report
+    ? await performAndReport(view, caller, request)
+    : { resource: await perform(view, caller.senderId, request), report: undefined };
+  return { ...(resource && (await detailOf(view, resource))), report, ...(existed && { existed }) };
 }
 
 function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
@@ -89,11 +93,10 @@ function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
 }
 
 /** The readers of a collection that the answer to a request depends on. Undefined if there are none. */
-function wantedReaders(
-  request: ResourceRequest,
-  { kind, description }: ResourceCollection,
-): ReaderQuery | undefined {
+function wantedReaders(request: ResourceRequest, collection: ResourceCollection): ReaderQuery | undefined {
+  const { kind, description } = collection;
   if (request.do === 'topology') return {};
+  if (request.do === 'dry-run') return wantedReaders({ ...request.of, report: true }, collection);
   if (request.do === 'list') {
     const { query } = request;
     const isShown =
@@ -105,18 +108,7 @@ function wantedReaders(
   if (!('key' in request)) return undefined;
   const { key } = request;
   if (key.kind === kind) return { id: key.id };
-  const hasDetail = request.do === 'get' || request.do === 'update';
+  const hasDetail =
+    request.do === 'get' || request.do === 'update' || (request.do === 'delete' && request.report);
   return hasDetail && description.linksTo.includes(key.kind) ? { source: key.id } : undefined;
-}
-
-/** For a subscription or a session, this check is enough: a message that comes after it would also miss one that is deleted. */
-async function requireEmpty(view: ResourceView, resource: Resource): Promise<void> {
-  await view.refresh([resource]);
-  const { ready = 0, delayed = 0, inFlight = 0 } = view.statsOf(resource);
-  const count = ready + delayed + inFlight;
-  if (count > 0)
-    throw new BrokerError(
-      'precondition',
-      `Cannot delete '${resource.id}' with ifEmpty, because it holds ${countOf(count, 'message')}`,
-    );
 }

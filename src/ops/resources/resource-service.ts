@@ -3,13 +3,15 @@ import { BrokerError } from '../../core/errors.ts';
 import { ON_CONTROLLER } from '../../core/ports/placement.ts';
 import type { Json } from '../api/responses/json.ts';
 import { DECLARATION_RUNS, type RunCall } from '../declarations/services.ts';
-import type { Caller, ResourceServiceParts } from './types.ts';
+import type { Caller, DryRunnable, ResourceServiceParts } from './types.ts';
 import type { ServedBy } from '../../core/ports/services.ts';
 import { RESOURCES, type AdminRequest } from './services.ts';
 
 const READS: ReadonlySet<AdminRequest['do']> = new Set(['kinds', 'list', 'get', 'history', 'topology']);
 /** How long a read waits for the controller to have a leader. That leader may take longer to answer. */
 const READ_WAIT_MS = 3_000;
+/** Dry runs take turns, because each holds a copy of all definitions. This many may run or wait. */
+const DRY_RUNS_MAX = 32;
 
 /**
  * Answers the admin API's requests about resources. In a cluster they run on the controller's leader, under the caller's access
@@ -19,6 +21,8 @@ export class ResourceService {
   readonly #parts: ResourceServiceParts;
   readonly #service: ServedBy<typeof RESOURCES>;
   readonly #runs: ServedBy<typeof DECLARATION_RUNS>;
+  #dryRuns = 0;
+  #lastDryRun: Promise<unknown> = Promise.resolve();
 
   constructor(parts: ResourceServiceParts) {
     this.#parts = parts;
@@ -29,6 +33,12 @@ export class ResourceService {
   /** For `polymq plan` and `apply`. */
   declare(call: RunCall): Promise<Json<'DeclarationRun'>> {
     return this.#runs.ask(ON_CONTROLLER, call);
+  }
+
+  async dryRun(caller: Caller, of: DryRunnable): Promise<Json<'ActionReport'>> {
+    return fromCurrentLeader(
+      (await this.run(caller, { do: 'dry-run', of })) as Json<'ActionReport'> | undefined,
+    );
   }
 
   stop(): void {
@@ -67,6 +77,27 @@ export class ResourceService {
       return runPublish(this.#parts, { client, senderId: caller.senderId }, request);
     }
     const { runRequest } = await import('./requests.ts');
-    return runRequest(this.#parts, caller, request);
+    const run = (): Promise<unknown> => runRequest(this.#parts, caller, request);
+    return request.do === 'dry-run' && request.of.do !== 'purge' ? this.#inTurn(run) : run();
   }
+
+  #inTurn(dryRun: () => Promise<unknown>): Promise<unknown> {
+    if (this.#dryRuns >= DRY_RUNS_MAX)
+      throw new BrokerError('unavailable', `${DRY_RUNS_MAX} dry runs are waiting already. Try again.`);
+    this.#dryRuns++;
+    const result = this.#lastDryRun.then(dryRun).finally(() => this.#dryRuns--);
+    this.#lastDryRun = result.then(ignore, ignore);
+    return result;
+  }
+}
+
+function ignore(): void {}
+
+/** During a rolling upgrade, a leader of 0.8.0 does nothing for a request that it does not know, and has no answer. */
+export function fromCurrentLeader<T>(answer: T | null | undefined): T {
+  if (answer !== undefined && answer !== null) return answer;
+  throw new BrokerError(
+    'unavailable',
+    "The controller's leader runs an older version. Try again when it is upgraded.",
+  );
 }

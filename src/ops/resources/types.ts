@@ -3,7 +3,9 @@ import type { ResourceManager } from '../../connectors/kit/resources/resource-ma
 import type { Definition } from '../../connectors/kit/resources/resources.ts';
 import type { Gatekeeper } from '../../core/access/gatekeeper.ts';
 import type { Broker } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 import type { Placement } from '../../core/ports/placement.ts';
+import type { Json } from '../api/responses/json.ts';
 import type { DeclarationAdmin } from '../declarations/services.ts';
 import type { MessageGroups } from '../groups/message-groups.ts';
 import type { ClusterHistory } from '../history/cluster-history.ts';
@@ -78,13 +80,29 @@ export interface ResourceKey {
   readonly id: string;
 }
 
+/** `delete-queue` deletes a queue that no connector manages, by its channel name. */
+export type ResourceChange =
+  | { readonly do: 'create'; readonly kind: string; readonly definition: unknown }
+  | { readonly do: 'update'; readonly key: ResourceKey; readonly changes: Definition }
+  | { readonly do: 'delete'; readonly key: ResourceKey; readonly ifEmpty?: boolean }
+  | { readonly do: 'delete-queue'; readonly channel: ChannelName; readonly force: boolean };
+
+export type DryRunnable =
+  | ResourceChange
+  | { readonly do: 'purge'; readonly key: ResourceKey; readonly inFlight: boolean };
+
 /** Plain JSON, because it may be forwarded to another node. */
 export type ResourceRequest =
   | { readonly do: 'kinds' }
   | { readonly do: 'list'; readonly query: ListQuery }
   | { readonly do: 'topology'; readonly query: TopologyQuery }
-  | { readonly do: 'create'; readonly kind: string; readonly definition: unknown }
   | { readonly do: 'get' | 'history'; readonly key: ResourceKey }
-  | { readonly do: 'delete'; readonly key: ResourceKey; readonly ifEmpty?: boolean }
-  | { readonly do: 'update'; readonly key: ResourceKey; readonly changes: Definition }
-  | { readonly do: 'purge'; readonly key: ResourceKey; readonly inFlight: boolean };
+  /** With `report`, the answer says what was done. */
+  | (DryRunnable & { readonly report: boolean })
+  | { readonly do: 'dry-run'; readonly of: DryRunnable };
+
+/** The answer to a `ResourceChange`. Unless the resource is deleted, it also has the fields of its detail. */
+export interface Changed {
+  readonly report: Json<'ActionReport'> | undefined;
+  readonly existed?: boolean;
+}

@@ -128,10 +128,10 @@ describe('a Kafka topic as a resource', () => {
     await filled('purged');
     await transact(server(), 'purged', ['open']);
     expect(await cli(server(), 'resources purge kafka-topic purged')).toMatchObject({
-      error: expect.stringContaining('12 messages'),
+      error: expect.stringContaining('12 records'),
     });
     expect((await cli(server(), 'resources purge kafka-topic purged --yes')).out).toBe(
-      '12 messages deleted\n',
+      "Deleted 12 records from Kafka topic 'purged'.\n1 record will stay from the start of an open transaction on.\n",
     );
     expect((await api.detail('topic', 'purged')).partitions).toMatchObject([
       { start: 4, end: 5, openTransactionAt: 4 },

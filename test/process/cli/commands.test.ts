@@ -96,9 +96,11 @@ describe('the everyday commands', () => {
     const unsure = await quick(['purge', 'people.other']);
     expect(unsure).toMatchObject({
       code: 2,
-      error: 'polymq: This would delete 2501 messages from people.other. Add --yes to confirm.\n',
+      error: "polymq: This deletes 2501 messages from queue 'people.other'. Add --yes to confirm.\n",
     });
-    expect((await quick(['purge', 'people.other', '--yes'])).out).toBe('2501 messages dropped\n');
+    expect((await quick(['purge', 'people.other', '--yes'])).out).toBe(
+      "Deleted 2501 messages from queue 'people.other'.\n",
+    );
   });
 
   it('move and purge a whole queue through an alias, and use the singular for one message', async () => {
@@ -106,15 +108,19 @@ describe('the everyday commands', () => {
     await quick(['send', '--lines', 'people.named'], input);
     await quick(['send', 'people.target', 'x']);
     await quick(['alias', 'add', 'people.second', 'people.named']);
-    expect((await quick(['purge', 'people.second'])).error).toContain('1001 messages from people.second');
+    expect((await quick(['purge', 'people.second'])).error).toContain(
+      "1001 messages from queue 'people.second'",
+    );
     expect((await quick(['move', 'people.second', 'people.target'])).out).toBe(
       '1001 messages moved to people.target\n',
     );
     expect((await quick(['move', 'people.target', 'people.second', '--max', '1'])).out).toBe(
       '1 message moved to people.second\n',
     );
-    expect((await quick(['purge', 'people.second'])).error).toContain('1 message from people.second');
-    expect((await quick(['purge', 'people.second', '--yes'])).out).toBe('1 message dropped\n');
+    expect((await quick(['purge', 'people.second'])).error).toContain("1 message from queue 'people.second'");
+    expect((await quick(['purge', 'people.second', '--yes'])).out).toBe(
+      "Deleted 1 message from queue 'people.second'.\n",
+    );
     await quick(['alias', 'remove', 'people.second']);
     expect(await quick(['purge', 'people.nowhere'])).toMatchObject({
       code: 1,

@@ -239,11 +239,11 @@ describe('the command line with topics and other resources of the connectors', (
       });
       expect(queueStats('sqs.typo')?.delayed).toBe(1);
       expect((await polymq('queues delete sqs.typo --yes')).out).toBe(
-        'queue sqs.typo deleted with 1 message\n',
+        "Deleted stray queue 'sqs.typo' with 1 message (1 delayed).\n",
       );
       await polymq('send emptied hi');
       await polymq('receive emptied');
-      expect((await polymq('queues delete emptied')).out).toBe('queue emptied deleted\n');
+      expect((await polymq('queues delete emptied')).out).toBe("Deleted queue 'emptied'.\n");
       expect([queueStats('sqs.typo'), queueStats('emptied')]).toEqual([undefined, undefined]);
       expect((await polymq('queues delete emptied')).error).toContain('does not exist');
     });

@@ -160,11 +160,23 @@ export const RESOURCE_SAMPLES: readonly Sample[] = [
       const make = create(kind, definition);
       const onIt = (needs: string, method: string, body?: object) =>
         guarded(needs, api(`${method} resources/${kind}/$%id`, body), ...setUp, make, ...started);
+      const tried = (action: string, more: object = {}) =>
+        guarded(
+          toChange,
+          api('POST dry-runs', { action, kind, id: '$id', ...more }),
+          ...setUp,
+          make,
+          ...started,
+        );
       return [
+        guarded(toCreate, api('POST dry-runs', { action: 'create', kind, definition }), ...setUp),
+        tried('delete'),
         guarded(toCreate, make, ...setUp),
         onIt(toSee, 'GET'),
         onIt(toChange, 'DELETE'),
-        ...(change === undefined ? [] : [onIt(toChange, 'PATCH', change)]),
+        ...(change === undefined
+          ? []
+          : [onIt(toChange, 'PATCH', change), tried('update', { definition: change })]),
       ];
     },
   ),
@@ -190,6 +202,18 @@ export const RESOURCE_SAMPLES: readonly Sample[] = [
   ),
   guarded('any kafka.~group.$b', api('GET resources/kafka-group/$b'), ...committed),
   guarded('read kafka.~group.$b', api('DELETE resources/kafka-group/$b'), ...committed),
+  guarded(
+    'read kafka.~group.$b',
+    api('POST dry-runs', { action: 'delete', kind: 'kafka-group', id: '$b' }),
+    ...committed,
+  ),
+  guarded('manage sqs.$a', api('POST dry-runs', { action: 'delete', queue: 'sqs.$a' }), stray),
+  guarded('read sqs.$a', api('POST dry-runs', { action: 'purge', queue: 'sqs.$a' }), stray),
+  guarded(
+    'read sqs.$a',
+    api('POST dry-runs', { action: 'purge', kind: 'sqs-queue', id: '$a' }),
+    parent('sqs-queue'),
+  ),
   guarded('any mqtt.$a', api('GET resources/mqtt-topic/$a')),
   guarded('write mqtt.$a', api('POST resources/mqtt-topic/$a/publish', { body: 'x' })),
 ];

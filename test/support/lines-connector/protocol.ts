@@ -1,4 +1,5 @@
 import type { CoreHooks } from '../../../src/connectors/kit/core-hooks.ts';
+import { ClearedFields } from '../../../src/connectors/kit/resources/cleared-fields.ts';
 import { attributeTags } from '../../../src/connectors/kit/portable/message.ts';
 import { collectionKind } from '../../../src/connectors/kit/declared/collection-kinds.ts';
 import { declarationsIn, listsAt } from '../../../src/connectors/kit/declared/declared-kinds.ts';
@@ -50,7 +51,7 @@ export function linesProtocol(): HostedProtocol<Counters> {
           kinds: [
             collectionKind(resources, 'lines-box', {
               conform: async (actor, id, box) =>
-                boxOperations(ownBroker).update?.(actor, id, { note: '', ...box } as Box),
+                boxOperations(ownBroker).update?.(actor, id, { note: '', ...box } as Box, ClearedFields.NONE),
             }),
             collectionKind(resources, 'lines-scroll', { conform: async () => undefined }),
           ],
@@ -113,8 +114,12 @@ function boxOperations(own: Broker): ResourceOperations<Box> {
     schema: boxDefinition,
     idOf: ({ name }) => name,
     create: (actor, { name, note = '' }) => createBox(brokerOf(actor, own), name, note),
-    update(actor, key, { note }) {
-      const value = note === undefined ? own.registry.get(BOX_KIND, key)?.value : { note };
+    update(actor, key, { note }, cleared) {
+      const value = cleared.has('note')
+        ? { note: '' }
+        : note === undefined
+          ? own.registry.get(BOX_KIND, key)?.value
+          : { note };
       return brokerOf(actor, own).change([{ do: 'put', kind: BOX_KIND, key, value }]);
     },
     delete: (actor, { id }) => deleteBox(brokerOf(actor, own), id),

@@ -90,7 +90,7 @@ describe.skipIf(found === undefined)('resources in the console', () => {
   });
 
   it('subscribes to a Pub/Sub topic, and removes the dead-letter policy again', async () => {
-    const policy = page().getByText('deadLetterPolicy.deadLetterTopic');
+    const policy = page().getByText('deadLetterPolicy.deadLetterTopic', { exact: true });
     await shop().admin('resources/pubsub-topic', { name: 'rejected' });
     await shop().admin('resources/pubsub-topic', { name: 'sign-ups' });
     await go('#/pubsub-topic/sign-ups');

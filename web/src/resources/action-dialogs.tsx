@@ -1,10 +1,13 @@
 import { useState } from 'preact/hooks';
 import { api, queuePath, resourcePath } from '../api/client.ts';
-import type { Resource, Stats } from '../api/types.ts';
+import type { ActionReport } from '../api/gen/responses.ts';
+import type { Resource } from '../api/types.ts';
 import { nameOf, plural } from '../lib/format.ts';
 import { linkTo } from '../lib/route.ts';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
 import { FormDialog } from '../ui/dialog.tsx';
 import { notify } from '../ui/states.tsx';
+import { dryRun, reported } from './actions.ts';
 import { NameField } from './form-fields.tsx';
 import { listOf } from './lists.tsx';
 
@@ -16,69 +19,57 @@ interface Props {
   readonly close: () => void;
 }
 
-function depthOf({ ready = 0, delayed = 0, inFlight = 0, events = 0 }: Stats): number {
-  return ready + delayed + inFlight + events;
-}
-
 export function PurgeDialog({ resource, close }: Props) {
-  const purge = async (): Promise<void> => {
-    const { purged } = await api<{ purged: Stats }>(`${resourcePath(resource)}/purge`, { body: {} });
-    notify(`Deleted ${plural(depthOf(purged))}.`);
-  };
+  const { kind, id } = resource;
+  const scope = { inFlight: true };
   return (
-    <FormDialog
+    <ConfirmDialog
       title={`Purge ${nameOf(resource)}?`}
       button="Delete all messages"
       isDangerous
-      submit={purge}
+      dryRun={(signal) => dryRun({ action: 'purge', kind, id, ...scope }, signal)}
+      act={async () => (await reported(`${resourcePath(resource)}/purge`, 'POST', scope)).report}
       close={close}
-    >
-      <p>
-        This {resource.type} holds {plural(depthOf(resource.stats))}. A purge cannot be undone.
-      </p>
-    </FormDialog>
+    />
   );
 }
 
 /** Pauses a route, or resumes a paused one. */
 export function PauseDialog({ resource, close }: Props) {
+  const { kind, id } = resource;
   const [paused] = useState(resource.definition['paused'] !== true);
   const verb = paused ? 'Pause' : 'Resume';
-  const change = async (): Promise<void> => {
-    await api(resourcePath(resource), { method: 'PATCH', body: { paused } });
-    notify(`${verb}d ${nameOf(resource)}.`);
-  };
+  const definition = { paused };
   return (
-    <FormDialog title={`${verb} ${nameOf(resource)}?`} button={verb} submit={change} close={close}>
+    <ConfirmDialog
+      title={`${verb} ${nameOf(resource)}?`}
+      button={verb}
+      isDangerous={false}
+      dryRun={(signal) => dryRun({ action: 'update', kind, id, definition }, signal)}
+      act={async () => (await reported(resourcePath(resource), 'PATCH', definition)).report}
+      close={close}
+    >
       <p>Messages wait while a route is paused. It has {plural(resource.stats.backlog ?? 0)} to deliver.</p>
-    </FormDialog>
+    </ConfirmDialog>
   );
 }
 
 export function DeleteDialog({ resource, close }: Props) {
-  const remove = async (): Promise<void> => {
-    await api(resourcePath(resource), { method: 'DELETE' });
-    notify(`Deleted ${resource.type} ${nameOf(resource)}.`);
-    location.replace(linkTo(listOf(resource.kind)?.page ?? ''));
+  const { kind, id } = resource;
+  const remove = async (): Promise<ActionReport> => {
+    const { report } = await reported(resourcePath(resource), 'DELETE');
+    location.replace(linkTo(listOf(kind)?.page ?? ''));
+    return report;
   };
-  const depth = depthOf(resource.stats);
-  const { subscriptions = 0 } = resource;
   return (
-    <FormDialog
+    <ConfirmDialog
       title={`Delete ${nameOf(resource)}?`}
       button={`Delete ${resource.type}`}
       isDangerous
-      submit={remove}
+      dryRun={(signal) => dryRun({ action: 'delete', kind, id }, signal)}
+      act={remove}
       close={close}
-    >
-      <p>
-        This deletes the {resource.type}
-        {depth > 0 && ` and its ${plural(depth)}`}.{' '}
-        {subscriptions > 0 && `${plural(subscriptions, 'subscription')} will get no more messages. `}
-        {resource.role === 'reader' && 'Its committed offsets are lost. '}
-        It cannot be undone.
-      </p>
-    </FormDialog>
+    />
   );
 }
 

@@ -23,10 +23,14 @@ export function formValueOf(field: Field, definition: unknown): FormValue {
   return Object.entries(isRecord(value) ? value : {}).map(([name, entry]) => [name, formatValue(entry)]);
 }
 
-function requestValueOf(kind: Kind, field: Field, value: FormValue): unknown {
-  if (typeof value !== 'string') return pairsToObject(value);
-  if (field.path[0] === presentationOf(kind.kind)?.form?.textStructure) return value;
+/** `null` returns a field to its default, and removes an entry of a map. */
+function requestValueOf(kind: Kind, field: Field, value: FormValue, original: FormValue): unknown {
+  if (typeof value !== 'string') {
+    const before = typeof original === 'string' ? [] : original;
+    return { ...Object.fromEntries(before.map(([name]) => [name, null])), ...pairsToObject(value) };
+  }
   if (value === '') return null;
+  if (field.path[0] === presentationOf(kind.kind)?.form?.textStructure) return value;
   if (field.type === 'text' || field.type === 'choice') return value;
   if (field.type === 'number') return Number(value);
   try {
@@ -36,18 +40,17 @@ function requestValueOf(kind: Kind, field: Field, value: FormValue): unknown {
   }
 }
 
-/** The request that creates a resource with the changed fields, or updates them. */
-export function definitionOf(kind: Kind, changes: Changes): Record<string, unknown> {
+/** The request that creates a resource with the changed fields, or updates them in its `current` definition. */
+export function definitionOf(kind: Kind, changes: Changes, current: unknown): Record<string, unknown> {
   const definition: Record<string, unknown> = {};
   for (const field of kind.fields) {
     const value = changes[keyOf(field)];
-    if (value === undefined) continue;
+    const original = formValueOf(field, current);
+    if (value === undefined || value === original) continue;
     let parent = definition;
     for (const key of field.path.slice(0, -1)) parent = (parent[key] ??= {}) as Record<string, unknown>;
-    parent[field.path.at(-1) ?? ''] = requestValueOf(kind, field, value);
+    parent[field.path.at(-1) ?? ''] = requestValueOf(kind, field, value, original);
   }
-  for (const key of presentationOf(kind.kind)?.form?.essentialFields ?? [])
-    if (changes[key] === '') definition[key.split('.', 1).join()] = null;
   return definition;
 }
 

@@ -70,7 +70,7 @@ export function ConfirmDialog({ dryRun, dryRunKey, act, children, ...dialog }: P
         {answer?.statement && dialog.isDangerous && <p class="statement-note">It cannot be undone.</p>}
         <Failure error={answer?.error} />
         {answer?.error !== undefined && (
-          <button type="button" onClick={() => setAttempt(attempt + 1)}>
+          <button type="button" class="statement-retry" onClick={() => setAttempt(attempt + 1)}>
             Check again
           </button>
         )}

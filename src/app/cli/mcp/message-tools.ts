@@ -2,7 +2,7 @@ import * as v from 'valibot';
 import { MESSAGE_STATES } from '../../../core/browse-types.ts';
 import { inPath, withQuery } from '../client/api-client.ts';
 import { CommandFailure, EXIT } from '../terminal/output.ts';
-import { pathOf } from '../resources/resources.ts';
+import { pathOf } from '../resources/resource-path.ts';
 import { describeChannel, type NamedTopic } from '../broker/warnings.ts';
 import { filter, flag, maxItems, optionalText, outgoing, queue, segment, whole } from './inputs.ts';
 import { searchQueue } from './queue-search.ts';

@@ -3,7 +3,7 @@ import { SORT_KEYS } from '../../../ops/resources/types.ts';
 import { withQuery } from '../client/api-client.ts';
 import { CommandFailure, EXIT } from '../terminal/output.ts';
 import { kindsAnswer } from '../resources/resource-output.ts';
-import { pathOf } from '../resources/resources.ts';
+import { pathOf } from '../resources/resource-path.ts';
 import { maxItems, offset, optionalText, resource, whole } from './inputs.ts';
 import { dataResult } from './results.ts';
 import { anyAnswer, READ_ONLY, tool, type Tool } from './tool.ts';

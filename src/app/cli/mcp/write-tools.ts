@@ -2,7 +2,8 @@ import type { ToolAnnotations } from '@modelcontextprotocol/server';
 import * as v from 'valibot';
 import { inPath } from '../client/api-client.ts';
 import { CommandFailure, EXIT } from '../terminal/output.ts';
-import { pathOf } from '../resources/resources.ts';
+import { dryRun, withReport } from '../resources/reports.ts';
+import { findResource, pathOf } from '../resources/resource-path.ts';
 import { filter, flag, kind, optionalText, outgoing, queue, resource, whole } from './inputs.ts';
 import { dataResult } from './results.ts';
 import { anyAnswer, tool, type Tool } from './tool.ts';
@@ -14,6 +15,8 @@ const ADDS: ToolAnnotations = {
   openWorldHint: false,
 };
 const DESTROYS: ToolAnnotations = { ...ADDS, destructiveHint: true };
+
+const DRY_RUN = { dryRun: flag('Only say what this would do, and change nothing.') };
 
 const redriveStep = v.looseObject({
   results: v.array(v.looseObject({ status: v.string() })),
@@ -44,19 +47,26 @@ const createResource = tool('create_resource', {
       v.record(v.string(), v.unknown()),
       v.description('The fields that list_resource_kinds shows for the kind, such as {"name": "orders"}.'),
     ),
+    ...DRY_RUN,
   },
-  run: async (input, { api }) =>
-    dataResult(await api.post(anyAnswer, `resources/${inPath(input.kind)}`, input.definition)),
+  async run({ dryRun: isDry, ...input }, { api }) {
+    if (isDry === true) return dataResult({ report: await dryRun(api, { action: 'create', ...input }) });
+    return dataResult(
+      await api.post(anyAnswer, `resources/${inPath(input.kind)}?report=true`, input.definition),
+    );
+  },
 });
 
 const deleteResource = tool('delete_resource', {
   title: 'Delete a resource',
-  description: 'Deletes a resource with all its messages. This cannot be undone.',
+  description:
+    'Deletes a resource with all its messages. This cannot be undone, so use `dryRun` first to see what goes with it.',
   annotations: { ...DESTROYS, idempotentHint: true },
-  input: resource,
-  async run(input, { api }) {
-    await api.delete(v.unknown(), await pathOf(api, input.kind, input.name));
-    return dataResult({ ...input, deleted: true });
+  input: { ...resource, ...DRY_RUN },
+  async run({ dryRun: isDry, ...input }, { api }) {
+    const { key, path } = await findResource(api, input.kind, input.name);
+    if (isDry === true) return dataResult({ report: await dryRun(api, { action: 'delete', ...key }) });
+    return dataResult({ ...input, deleted: true, ...(await api.delete(withReport, `${path}?report=true`)) });
   },
 });
 
@@ -65,9 +75,13 @@ const purgeQueue = tool('purge_queue', {
   description:
     "Deletes a queue's ready and delayed messages, or the records of a topic with partitions. This cannot be undone.",
   annotations: DESTROYS,
-  input: resource,
-  run: async (input, { api }) =>
-    dataResult(await api.post(anyAnswer, `${await pathOf(api, input.kind, input.name)}/purge`, {})),
+  input: { ...resource, inFlight: flag('Also delete the messages that consumers hold.'), ...DRY_RUN },
+  async run({ dryRun: isDry, inFlight = false, ...input }, { api }) {
+    const { key, path } = await findResource(api, input.kind, input.name);
+    if (isDry === true)
+      return dataResult({ report: await dryRun(api, { action: 'purge', ...key, inFlight }) });
+    return dataResult(await api.post(anyAnswer, `${path}/purge?report=true`, { inFlight }));
+  },
 });
 
 const redriveMessages = tool('redrive_messages', {

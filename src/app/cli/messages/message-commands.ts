@@ -1,6 +1,7 @@
 import { InvalidArgumentError, type Command } from 'commander';
 import * as v from 'valibot';
 import { addApi, ApiClient, inPath } from '../client/api-client.ts';
+import { addDryRun, dryRun, needsYes, printsDryRun, printStatement, report } from '../resources/reports.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 import { decodedField, readableBody } from '../terminal/readable-body.ts';
@@ -22,7 +23,7 @@ const queueMessages = v.object({
     }),
   ),
 });
-const purged = v.object(fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'));
+const purged = v.object({ ...fieldsOf(responses.RemovedMessages, 'ready', 'delayed', 'inFlight'), report });
 const stats = v.object(fieldsOf(responses.QueueStats, 'ready', 'delayed', 'inFlight'));
 
 /** Messages of one call of the API. */
@@ -100,25 +101,20 @@ function peekCommand(program: Command, terminal: Terminal): void {
 }
 
 function purgeCommand(program: Command, terminal: Terminal): void {
-  const command = addApi(program.command('purge <queue>'), terminal)
+  const command = addDryRun(addApi(program.command('purge <queue>'), terminal))
     .description('delete the ready and delayed messages of a queue')
     .option('--in-flight', 'also delete messages that were delivered but not yet acknowledged')
-    .option('-y, --yes', 'confirm the purge; without this option, only the number of messages is shown')
+    .option('-y, --yes', 'confirm the purge; without this option, only its dry run is shown')
     .option('--json', 'print the result as JSON')
     .action(async (queue: string) => {
-      const { inFlight = false, yes, json } = command.opts<Json & { inFlight?: boolean; yes?: boolean }>();
+      const { inFlight = false, yes } = command.opts<{ inFlight?: boolean; yes?: boolean }>();
       const api = new ApiClient(command);
       await warnOfNamesakes(api, terminal, queue);
-      if (yes !== true) {
-        const found = await api.get(stats, `queues/${inPath(queue)}`);
-        const count = found.ready + found.delayed + (inFlight ? found.inFlight : 0);
-        throw new CommandFailure(EXIT.usage, [
-          `This would delete ${countOf(count)} from ${queue}. Add --yes to confirm.`,
-        ]);
-      }
-      const gone = await api.post(purged, `queues/${inPath(queue)}/purge`, { inFlight });
-      const total = gone.ready + gone.delayed + gone.inFlight;
-      terminal.out(json === true ? `${JSON.stringify(gone)}\n` : `${countOf(total)} dropped\n`);
+      const request = { action: 'purge', queue, inFlight };
+      if (await printsDryRun(terminal, command, api, request)) return;
+      if (yes !== true) throw needsYes(await dryRun(api, request));
+      const gone = await api.post(purged, `queues/${inPath(queue)}/purge?report=true`, { inFlight });
+      printStatement(terminal, command, gone.report, gone);
     });
 }
 

@@ -49,10 +49,19 @@ export const AMQP_QUEUE: KindDescription = {
       choices: ['classic', 'quorum', 'stream'],
       default: 'classic',
     }),
-    field('arguments.x-dead-letter-exchange', 'text', 'Gets rejected and expired messages.', {
-      references: 'amqp-exchange',
-    }),
-    field('arguments.x-dead-letter-routing-key', 'text', 'Replaces the routing key of dead letters.'),
+    field(
+      'arguments.x-dead-letter-exchange',
+      'text',
+      'Gets rejected and expired messages. amq.default is the default exchange.',
+      {
+        references: 'amqp-exchange',
+      },
+    ),
+    field(
+      'arguments.x-dead-letter-routing-key',
+      'text',
+      'Replaces the routing key of dead letters. Without an exchange, it names the queue that gets them.',
+    ),
     field(
       'arguments.x-message-ttl',
       'number',

@@ -5,6 +5,7 @@ import type { Authority } from '../../../core/access/authority.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
 import { ACCESSES } from '../../../core/access/resource.ts';
 import { BrokerError } from '../../../core/errors.ts';
+import { ClearedFields } from '../../kit/resources/cleared-fields.ts';
 import { collectionKind } from '../../kit/declared/collection-kinds.ts';
 import type { DeclaredKind } from '../../kit/declared/declared-kinds.ts';
 import { canonicalState, fingerprint, isSameState } from '../../kit/declared/states.ts';
@@ -137,7 +138,7 @@ export function shovelKind(context: AdminContext, resources: ConnectorResources)
     async conform(actor, id, definition) {
       // An unchanged shovel keeps its owner.
       if (!isSameState(recordOf(id).value, definition['value']))
-        await operations?.update?.(actor, id, definition);
+        await operations?.update?.(actor, id, definition, ClearedFields.NONE);
     },
     present({ id }, { state, links }) {
       const { value, copyQueue = '' } = recordOf(id);

@@ -18,6 +18,7 @@ import {
 } from '../../kit/resources/resources.ts';
 import { FREE_ACCESS, rulesOnly } from '../access/access-policy.ts';
 import type { AmqpConfig } from '../config.ts';
+import { locked } from '../channel/checks.ts';
 import type { QueueDeleteArgs } from '../channel/operations/queue-delete.ts';
 import { InProcessClient } from '../management/in-process-client.ts';
 import { readable } from '../mapping/edited-properties.ts';
@@ -45,6 +46,7 @@ export type Declared<List extends 'exchanges' | 'queues' | 'bindings'> = AmqpCon
 const COMMON = { ticket: 0, nowait: true } as const;
 /** Longest name or routing key that a frame can carry. */
 const SHORT_STRING_BYTES_MAX = 255;
+const DEAD_LETTER_EXCHANGE = 'x-dead-letter-exchange';
 const KIND_OF_REPLY: Readonly<Record<number, ErrorKind>> = {
   320: 'draining',
   403: 'forbidden',
@@ -94,8 +96,13 @@ function exchangeOperations(context: AdminContext): ResourceOperations<Declared<
 
 function queueOperations(context: AdminContext): ResourceOperations<Declared<'queues'>> {
   return {
-    schema: withShortStrings(queueDefinition),
+    schema: withShortStrings(v.pipe(queueDefinition, v.transform(withDefaultExchange))),
     idOf: ({ vhost, name }) => resourceKey(vhost, name),
+    async checkClients(actor, resource) {
+      const client = await clientOf(context, actor, vhostOf(resource));
+      if (client.vhost.queues.get(resource.name)?.exclusiveTo !== undefined)
+        throw locked({ host: client }, resource.name);
+    },
     async create(actor, { vhost, name: queue, ...rest }) {
       const args = {
         ...COMMON,
@@ -124,6 +131,19 @@ function queueOperations(context: AdminContext): ResourceOperations<Declared<'qu
   };
 }
 
+/**
+ * A form cannot tell the default exchange's empty name from no value. So that exchange is also called `amq.default`, as in
+ * RabbitMQ's management API, and is meant by a dead-letter routing key without an exchange.
+ */
+function withDefaultExchange(queue: Declared<'queues'>): Declared<'queues'> {
+  const args = queue.arguments;
+  const exchange = args[DEAD_LETTER_EXCHANGE];
+  if (exchange === 'amq.default' || (exchange === undefined && 'x-dead-letter-routing-key' in args))
+    // A copy would round the numbers of the other arguments.
+    Object.assign(args, { [DEAD_LETTER_EXCHANGE]: '' });
+  return queue;
+}
+
 function bindingOperations(context: AdminContext): ResourceOperations<Declared<'bindings'>> {
   const bindingOf = (one: Declared<'bindings'>): Binding => ({
     source: one.source,
@@ -147,6 +167,11 @@ function bindingOperations(context: AdminContext): ResourceOperations<Declared<'
       return bindingKey(one.vhost, context.topology.vhosts.known(one.vhost)?.findBinding(wanted) ?? wanted);
     },
     create: async (actor, one) => call(await clientOf(context, actor, one.vhost), 'bind', bindingOf(one)),
+    mayAlsoDelete(resource) {
+      const { vhost, source } = resource.describe().definition as Declared<'bindings'>;
+      const isAutoDelete = context.topology.vhosts.known(vhost)?.exchanges.get(source)?.autoDelete === true;
+      return isAutoDelete ? [{ kind: 'amqp-exchange', id: resourceKey(vhost, source) }] : [];
+    },
     async delete(actor, resource) {
       const { vhost, source, destination, destinationType } = resource.describe()
         .definition as Declared<'bindings'>;

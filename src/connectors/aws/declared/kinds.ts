@@ -29,7 +29,7 @@ function deadLetterTarget(help: string): DefinitionField {
 
 const COMMON_FIELDS = [
   attributeField('Policy', ADVANCED),
-  field('tags', 'map', 'Tags to add or change.', ADVANCED),
+  field('tags', 'map', 'Names and values of your own.', ADVANCED),
   field('region', 'text', 'With namespaces: the region to create it in.', { ...ADVANCED, fixed: true }),
   field('accountId', 'text', 'With namespaces: the account to create it in.', { ...ADVANCED, fixed: true }),
 ];

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { BrokerError } from '../../../core/errors.ts';
+import { BrokerError, invalidArgument } from '../../../core/errors.ts';
 import { attributeTags } from '../../kit/portable/message.ts';
 import { publishEach, type AdminMessage, type ResourceCollection } from '../../kit/resources/resources.ts';
 import { queueDoesNotExist } from '../shared/errors.ts';
@@ -23,6 +23,8 @@ import { checkAttributes, effectiveAttribute } from '../sqs/queues/queue-attribu
 import { sendMessage } from '../sqs/operations/send-message.ts';
 import { setQueueAttributes } from '../sqs/operations/set-queue-attributes.ts';
 import { tagQueue } from '../sqs/operations/tag-queue.ts';
+import { untagQueue } from '../sqs/operations/untag-queue.ts';
+import { deadLetterQueueOf } from '../sqs/redrive/redrive-policy.ts';
 import { declaredQueue, type DeclaredQueue } from '../config/sqs-sns-schema.ts';
 import type { AwsConfig } from '../config/config.ts';
 import type { QueueContext } from '../sqs/queues/queue-registry.ts';
@@ -45,18 +47,31 @@ export function queueOperations(services: QueueContext): ConformingOperations<De
         Attributes: attributesOf(config, idOf(queue), queue),
         tags: queue.tags,
       }),
-    async update(actor, id, queue) {
+    async update(actor, id, queue, cleared) {
       const run = runIn(id);
       const QueueUrl = nameOfKey(id);
       const current = services.queues.find(id);
       if (current === undefined) throw queueDoesNotExist();
       const { record, fifo } = current;
-      const wanted = checkAttributes(new Map(Object.entries(attributesOf(config, id, queue))), fifo);
+      const listed = checkAttributes(new Map(Object.entries(attributesOf(config, id, queue))), fifo);
+      if (deadLetterQueueOf({ name: id, record: { ...record, attributes: policyIn(listed) } }) === id)
+        throw invalidArgument(
+          `The SQS queue '${id}' cannot be its own dead-letter queue. Choose another queue.`,
+        );
+      if (cleared.has('deadLetter', 'maxReceiveCount') && !cleared.has('deadLetter', 'queue'))
+        throw invalidArgument('A dead-letter queue needs maxReceiveCount. To have none, clear deadLetter.');
+      const dropsPolicy = cleared.has('deadLetter') || cleared.has('deadLetter', 'queue');
+      const defaults = [...cleared.namesIn('attributes'), ...(dropsPolicy ? ['RedrivePolicy'] : [])].map(
+        (key) => [key, effectiveAttribute({}, key, fifo) ?? ''] as const,
+      );
+      const wanted = new Map([...defaults, ...listed]);
       const differing = [...wanted].filter(
         ([key, value]) => (effectiveAttribute(record.attributes, key, fifo) ?? '') !== value,
       );
       if (differing.length > 0)
         await run(actor, setQueueAttributes, { QueueUrl, Attributes: Object.fromEntries(differing) });
+      const TagKeys = cleared.namesIn('tags');
+      if (TagKeys.length > 0) await run(actor, untagQueue, { QueueUrl, TagKeys });
       if (Object.entries(queue.tags).some(([key, value]) => record.tags[key] !== value))
         await run(actor, tagQueue, { QueueUrl, Tags: queue.tags });
     },
@@ -69,6 +84,11 @@ export function queueOperations(services: QueueContext): ConformingOperations<De
     delete: (actor, { id }, ifEmpty = false) =>
       runIn(id)(actor, queueDeletion(ifEmpty), { QueueUrl: nameOfKey(id) }),
   };
+}
+
+function policyIn(attributes: ReadonlyMap<string, string>): Record<string, string> {
+  const policy = attributes.get('RedrivePolicy') ?? '';
+  return policy === '' ? {} : { RedrivePolicy: policy };
 }
 
 /** Sends to SQS queues through SendMessage. */

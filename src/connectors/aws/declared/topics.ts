@@ -14,6 +14,7 @@ import { setTopicAttributes } from '../sns/operations/set-topic-attributes.ts';
 import { subscribe } from '../sns/operations/subscribe.ts';
 import { readSubscriptionAttributes } from '../sns/subscriptions/subscription-attributes.ts';
 import { tagResource } from '../sns/operations/tag-resource.ts';
+import { untagResource } from '../sns/operations/untag-resource.ts';
 import { readTopicAttributes } from '../sns/topics/topic-attributes.ts';
 import { unsubscribe } from '../sns/operations/unsubscribe.ts';
 import { functionArn, functionNameOfArn, LAMBDA } from '../functions/function-arn.ts';
@@ -55,13 +56,19 @@ export function topicOperations(services: TopicContext): ConformingOperations<To
         Attributes: attributesOf(topic),
         Tags: tagsOf(topic),
       }),
-    async update(actor, name, topic) {
+    async update(actor, name, topic, cleared) {
       const { record } = topics.find(name) ?? deleted(`SNS topic '${name}'`);
       const run = runIn(services, name);
       const TopicArn = topicArn(config, name);
       const wanted = readTopicAttributes(new Map(Object.entries(attributesOf(topic))));
-      for (const [AttributeName, AttributeValue] of changesOf(record.attributes, topic.attributes, wanted))
+      const given = {
+        ...Object.fromEntries(cleared.namesIn('attributes').map((one) => [one, ''])),
+        ...topic.attributes,
+      };
+      for (const [AttributeName, AttributeValue] of changesOf(record.attributes, given, wanted))
         await run(actor, setTopicAttributes, { TopicArn, AttributeName, AttributeValue });
+      const TagKeys = cleared.namesIn('tags');
+      if (TagKeys.length > 0) await run(actor, untagResource, { ResourceArn: TopicArn, TagKeys });
       if (Object.entries(topic.tags).some(([key, value]) => record.tags[key] !== value))
         await run(actor, tagResource, { ResourceArn: TopicArn, Tags: tagsOf(topic) });
     },
@@ -110,10 +117,17 @@ export function subscriptionOperations(services: SnsContext): ConformingOperatio
         Attributes: attributesOf(definition),
       });
     },
-    async update(actor, key, definition) {
+    async update(actor, key, definition, cleared) {
       const attributes = attributesOf(definition);
       const { record } = topics.findSubscription(key) ?? deleted(`SNS subscription '${key}'`);
       const { protocol, endpoint } = record;
+      const SubscriptionArn = topicArn(config, key);
+      if (cleared.namesIn('attributes').length > 0) {
+        // SetSubscriptionAttributes cannot remove every attribute.
+        const Attributes = { ...cleared.without(record.attributes, 'attributes'), ...attributes };
+        await runIn(services, key)(actor, replaceSubscription, { SubscriptionArn, Attributes });
+        return;
+      }
       // What a filter policy may say depends on the scope, which need not be listed.
       const scope = Object.entries(record.attributes).filter(([name]) => name === 'FilterPolicyScope');
       const wanted = readSubscriptionAttributes(
@@ -124,7 +138,6 @@ export function subscriptionOperations(services: SnsContext): ConformingOperatio
       const scopeRank = wanted['FilterPolicyScope'] === 'MessageBody' ? -1 : 1;
       const rank = (name: string): number => (name === 'FilterPolicyScope' ? scopeRank : 0);
       const changes = changesOf(record.attributes, attributes, wanted).sort(([a], [b]) => rank(a) - rank(b));
-      const SubscriptionArn = topicArn(config, key);
       for (const [AttributeName, AttributeValue] of changes)
         await runIn(services, key)(actor, setSubscriptionAttributes, {
           SubscriptionArn,

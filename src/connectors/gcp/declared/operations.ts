@@ -65,7 +65,14 @@ export function operationsOf(
       projects.keyOf(fullName(project, collection, name), collection),
     create: (actor, definition) =>
       callApi(servicesOf, actor, `create${noun}`, messageOf(api, definition, defaultProject)),
-    async update(actor, id, definition) {
+    async update(actor, id, given, cleared) {
+      // Without its topic or endpoint, the rest of these structures means nothing.
+      const emptied = [
+        ...cleared.namesIn(),
+        ...(cleared.has('deadLetterPolicy', 'deadLetterTopic') ? ['deadLetterPolicy'] : []),
+        ...(cleared.has('pushConfig', 'pushEndpoint') ? ['pushConfig'] : []),
+      ];
+      const definition = { ...given, ...Object.fromEntries(emptied.map((name) => [name, null])) };
       const wanted = messageOf(api, definition, defaultProject);
       const paths = differingFields(id, wanted)
         .filter(({ name, jsonName }) => jsonName in definition || name in definition)

@@ -192,6 +192,12 @@ export function groupActions(
             `A ${TYPE} cannot be created here. It begins when a consumer joins it or commits an offset.`,
           ),
         ),
+      async checkClients({ client }, { id }) {
+        requireRight({ client, rights: KAFKA_RIGHTS.DeleteGroups }, 'group', id);
+        const { state = 'Empty' } = (await groups.describe({ groupId: id })) ?? {};
+        if (state !== 'Empty')
+          throw new BrokerError('precondition', `Group '${id}' has members. Stop its consumers first.`);
+      },
       async delete({ client }, group) {
         requireRight({ client, rights: KAFKA_RIGHTS.DeleteGroups }, 'group', group.id);
         await groups.delete({ groupId: group.id });

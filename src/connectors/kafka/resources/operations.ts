@@ -34,11 +34,11 @@ export function runningResources(
         configs: withoutEmpty(definition.configs ?? {}),
       });
     },
-    async update({ client }, name, { partitions, configs }) {
+    async update({ client }, name, { partitions, configs }, cleared) {
       requireRight({ client, rights: KAFKA_RIGHTS.AlterConfigs }, 'topic', name);
       await topics.update(client.broker ?? own, name, (topic) => ({
-        partitions,
-        configs: withoutEmpty({ ...topic.configs, ...configs }, configs ?? {}),
+        partitions: cleared.has('partitions') ? config.numPartitions : partitions,
+        configs: withoutEmpty({ ...cleared.without(topic.configs, 'configs'), ...configs }, configs ?? {}),
       }));
     },
     async delete({ client }, { id }, ifEmpty) {
@@ -47,7 +47,7 @@ export function runningResources(
       if (topic !== undefined) await topics.delete(client.broker ?? own, topic, ifEmpty);
     },
     // Like DeleteRecords up to the end of each partition, but the records of open transactions stay.
-    async purge({ client }, { id, partitions }) {
+    async purge({ client }, { id, partitions }, { dryRun }) {
       requireRight({ client, rights: KAFKA_RIGHTS.DeleteRecords }, 'topic', id);
       if (!topicRulesOf(findTopic(own.registry, id)?.configs ?? {}, config).isDeleting)
         throw new BrokerError(
@@ -56,10 +56,18 @@ export function runningResources(
         );
       const { batches } = client.broker ?? own;
       const counts = (partitions?.() ?? []).map(async (log) => {
-        const { start, stable } = (await batches.describe({ channel: log })).offsets;
-        return stable > start ? (await batches.trim({ channel: log, before: stable })).start - start : 0;
+        const { start, stable, end } = (await batches.describe({ channel: log })).offsets;
+        const kept =
+          stable <= start || dryRun
+            ? Math.max(start, stable)
+            : (await batches.trim({ channel: log, before: stable })).start;
+        return { records: kept - start, uncommitted: end - kept };
       });
-      return (await Promise.all(counts)).reduce((sum, count) => sum + count, 0);
+      const all = await Promise.all(counts);
+      return {
+        records: all.reduce((sum, { records }) => sum + records, 0),
+        uncommitted: all.reduce((sum, { uncommitted }) => sum + uncommitted, 0),
+      };
     },
   };
   let turn = 0;

@@ -7,6 +7,8 @@ import { LOCAL_PLACEMENT, ON_CONTROLLER, type Placement } from '../../../core/po
 import type { ChannelPrefix, PrefixFinder } from '../channel-prefixes.ts';
 import type { BodyDecoder } from '../decoding/body-decoder.ts';
 import type { SchemaCatalog } from '../decoding/schema-catalog.ts';
+import { isSameState } from '../declared/states.ts';
+import { splitChanges } from './cleared-fields.ts';
 import { readPage } from './listing.ts';
 import type {
   Actor,
@@ -14,6 +16,7 @@ import type {
   Definition,
   PublishRequest,
   PublishResult,
+  PurgedTopic,
   Resource,
   ResourceCollection,
   ResourceOperations,
@@ -37,7 +40,7 @@ interface ResourceQuery {
 }
 
 /** How messages name a resource: `SQS queue 'orders'`. */
-export function labelOf({ type, name }: Resource): string {
+export function labelOf({ type, name }: Pick<Resource, 'type' | 'name'>): string {
   return `${type} '${name}'`;
 }
 
@@ -193,18 +196,34 @@ export class ResourceManager {
     throw new BrokerError('not-found', `There is no ${kind} '${id}'.`);
   }
 
+  /** The resource that a definition describes, whoever may see it. Undefined if there is none, or if the definition is not valid. */
+  existing(kind: string, given: unknown): Resource | undefined {
+    const collection = this.collection(kind);
+    const { operations } = collection;
+    const read = operations && readShape(operations.schema, given);
+    try {
+      const id = read !== undefined && 'value' in read ? operations?.idOf(read.value) : undefined;
+      return id === undefined ? undefined : collection.get(id);
+    } catch (caught) {
+      throw this.brokerErrorOf(kind, caught);
+    }
+  }
+
   create(actor: Actor, kind: string, given: unknown): Promise<Resource> {
     return this.#change(kind, async (operations) => {
       const definition = readDefinition(kind, operations, given);
+      const before = this.existing(kind, given)?.describe().definition;
       await operations.create(forSteps(actor), definition);
       const id = operations.idOf(definition) ?? '';
-      const created = this.get(BROKER_ITSELF, { kind, id });
-      actor.client.noteChange(`create ${kind}`, created);
-      return created;
+      const resource = this.get(BROKER_ITSELF, { kind, id });
+      if (before === undefined) actor.client.noteChange(`create ${kind}`, resource);
+      else if (!isSameState(before, resource.describe().definition))
+        actor.client.noteChange(`update ${kind}`, resource);
+      return resource;
     });
   }
 
-  /** Sets the fields of the definition that `changes` lists. */
+  /** Sets the fields of the definition that `changes` lists. `null` returns a field to its default, and removes an entry of a map. */
   update(actor: Actor, key: ResourceKey, changes: Definition): Promise<Resource> {
     return this.#change(key.kind, async (operations) => {
       const resource = this.get(actor.client, key);
@@ -215,13 +234,15 @@ export class ResourceManager {
         );
       if (operations.update === undefined) throw refusal(labelOf(resource));
       const { definition: current } = resource.describe();
-      const given = { ...changes };
-      for (const field of operations.keyFields ?? keyFieldsOf(this.collection(key.kind))) {
+      const collection = this.collection(key.kind);
+      const keyFields = operations.keyFields ?? keyFieldsOf(collection);
+      for (const field of keyFields)
         if (field in changes && changes[field] !== current[field])
           throw refusal(`the ${field} of ${labelOf(resource)}`);
-        given[field] = current[field];
-      }
-      await operations.update(forSteps(actor), key.id, readDefinition(key.kind, operations, given));
+      const { given, cleared } = splitChanges(collection.description, current, changes);
+      const keys = Object.fromEntries(keyFields.map((field) => [field, current[field]]));
+      const definition = readDefinition(key.kind, operations, { ...given, ...keys });
+      await operations.update(forSteps(actor), key.id, definition, cleared);
       actor.client.noteChange(`update ${key.kind}`, resource);
       return this.get(BROKER_ITSELF, key);
     });
@@ -235,13 +256,26 @@ export class ResourceManager {
     });
   }
 
-  /** Deletes the stored messages of a topic, and returns their number. */
-  purge(actor: Actor, resource: Resource): Promise<number> {
+  /** See `ResourceOperations.checkClients`. */
+  async checkClients(
+    actor: Actor,
+    resource: Resource,
+    action: 'create' | 'update' | 'delete',
+  ): Promise<void> {
+    try {
+      await this.collection(resource.kind).operations?.checkClients?.(actor, resource, action);
+    } catch (caught) {
+      throw this.brokerErrorOf(resource.kind, caught);
+    }
+  }
+
+  /** Deletes the stored messages of a topic. */
+  purge(actor: Actor, resource: Resource, options: { readonly dryRun: boolean }): Promise<PurgedTopic> {
     return this.#change(resource.kind, async (operations) => {
       if (operations.purge === undefined) throw notPurgeable(resource);
-      const count = await operations.purge(forSteps(actor), resource);
-      actor.client.noteChange(`purge ${resource.kind}`, resource);
-      return count;
+      const purged = await operations.purge(forSteps(actor), resource, options);
+      if (!options.dryRun) actor.client.noteChange(`purge ${resource.kind}`, resource);
+      return purged;
     });
   }
 

@@ -8,6 +8,7 @@ import type { BodyDecoder } from '../decoding/body-decoder.ts';
 import type { SchemaCatalog } from '../decoding/schema-catalog.ts';
 import type { RunAsUser } from '../delivery/run-as-user.ts';
 import type { PortableMessage } from '../portable/message.ts';
+import type { ClearedFields } from './cleared-fields.ts';
 import type { MessageFormat } from './message-format.ts';
 import type { ReaderOperations, ReaderProgress, RecordFormat } from './partitions.ts';
 import type { RegistryEntry, RegistryIndex, RegistryView } from '../../../core/registry/types.ts';
@@ -233,14 +234,31 @@ export interface ResourceOperations<D extends Definition = Definition> {
   /** If the resource exists, the protocol decides whether that is an error. */
   create(actor: Actor, definition: D): Promise<unknown>;
   /**
-   * Sets what the definition lists and leaves the rest. The definition has passed `schema`, so a default there would replace a value
-   * that the caller did not list. Absent: the protocol cannot change such a resource.
+   * Sets what the definition lists, returns what is `cleared` to its default, and leaves the rest. The definition has passed `schema`, so
+   * a default there would replace a value that the caller did not list. Absent: the protocol cannot change such a resource.
    */
-  update?(actor: Actor, id: string, definition: D): Promise<unknown>;
+  update?(actor: Actor, id: string, definition: D, cleared: ClearedFields): Promise<unknown>;
   /** With `ifEmpty`, a resource that senders address directly stays if it has messages, and this fails with `precondition`. */
   delete(actor: Actor, resource: Resource, ifEmpty?: boolean): Promise<unknown>;
-  /** Of a topic: deletes its stored messages, and returns their number. Queues are purged without their connector. */
-  purge?(actor: Actor, resource: Resource): Promise<number>;
+  /** The resources that a deletion or an update may delete too, besides the bindings, rules and subscriptions that link to it. */
+  mayAlsoDelete?(resource: Resource): Iterable<Pick<Resource, 'kind' | 'id'>>;
+  /**
+   * For a dry run, which acts on a copy without clients: throws what the action on an existing resource would throw because of its
+   * clients. For a resource that only clients create, it makes all checks of the action.
+   */
+  checkClients?(
+    actor: Actor,
+    resource: Resource,
+    action: 'create' | 'update' | 'delete',
+  ): Promise<void> | void;
+  /** Of a topic: deletes its stored messages. Queues are purged without their connector. */
+  purge?(actor: Actor, resource: Resource, options: { readonly dryRun: boolean }): Promise<PurgedTopic>;
+}
+
+export interface PurgedTopic {
+  readonly records: number;
+  /** The records that stay, because they follow the start of an open transaction. */
+  readonly uncommitted: number;
 }
 
 /** A portable message with an operator's instructions. These take precedence over its content, and are refused where they do not apply. */

@@ -8,7 +8,9 @@ import {
   type ConnectorResources,
   type ResourceOperations,
 } from '../../kit/resources/resources.ts';
+import { ClearedFields } from '../../kit/resources/cleared-fields.ts';
 import {
+  NEVER,
   retainedDefinition,
   sessionDefinition,
   shareDefinition,
@@ -96,10 +98,10 @@ function retainedOperations(
     schema: retainedDefinition,
     idOf: ({ name }) => name,
     create: set,
-    update(actor, id, changes) {
+    update(actor, id, changes, cleared) {
       const hasPayload = (changes.payload ?? changes.payloadBase64) !== undefined;
       return set(actor, {
-        ...current(id),
+        ...cleared.without(current(id) ?? {}),
         ...(hasPayload && { payload: undefined, payloadBase64: undefined }),
         ...changes,
       });
@@ -174,12 +176,23 @@ export async function subscribe(
 
 function sessionOperations(services: Services): ResourceOperations<SessionDefinition> {
   const { sessions, subscriptions } = services;
-  const set = async (actor: Actor, definition: SessionDefinition): Promise<void> => {
-    const { name, subscriptions: given, expirySeconds, user } = definition;
+  const requireNoUserOnline = (name: string): void => {
+    const session = sessions.get(name);
+    if (session?.link === undefined || session.user === undefined) return;
+    throw new BrokerError(
+      'precondition',
+      `Cannot clear the user of the MQTT session '${name}' while its client is connected.`,
+    );
+  };
+  const set = async (actor: Actor, definition: SessionDefinition, cleared: ClearedFields): Promise<void> => {
+    const { name, expirySeconds, user } = definition;
+    const given = cleared.has('subscriptions') ? [] : definition.subscriptions;
     checkSession(services, actor, definition);
+    if (cleared.has('user')) requireNoUserOnline(name);
     const session = await sessions.declare(name, {
       user: user && nameOf(user),
-      expirySeconds,
+      dropsUser: cleared.has('user'),
+      expirySeconds: cleared.has('expirySeconds') ? NEVER : expirySeconds,
       createdBy: creatorOf(actor, services),
     });
     if (given === undefined) return;
@@ -198,9 +211,14 @@ function sessionOperations(services: Services): ResourceOperations<SessionDefini
       requireNeeds(actor.client, toManage, channel);
       if (services.parts.queues.exists(channel))
         throw new BrokerError('already-exists', `The MQTT session '${definition.name}' exists already.`);
-      await set(actor, definition);
+      await set(actor, definition, ClearedFields.NONE);
     },
-    update: (actor, _id, definition) => set(actor, definition),
+    update: (actor, _id, definition, cleared) => set(actor, definition, cleared),
+    // A shared subscription that clients have made ends with its last member.
+    mayAlsoDelete: (session) => session.describe().links.filter(({ kind }) => kind === SHARE),
+    checkClients(_actor, { id }, action) {
+      if (action === 'update') sessions.requirePersistent(id);
+    },
     async delete({ client }, { id, channel }) {
       requireNeeds(client, toManage, channel);
       const session = sessions.get(id);

@@ -114,6 +114,15 @@ export class Sessions {
       throw refusal(`${nameOf(user)} has no right to any topic, and so cannot have a persistent session`);
   }
 
+  /** Throws `precondition` if the client has a session that `declare` cannot change. */
+  requirePersistent(clientId: string): void {
+    if (this.#sessions.get(clientId)?.isDurable === false)
+      throw new BrokerError(
+        'precondition',
+        `The client '${clientId}' is connected with a session that is not persistent. Disconnect it first.`,
+      );
+  }
+
   /** Creates a session without a client, or changes one. The caller adds the subscriptions. */
   declare(
     clientId: string,
@@ -125,12 +134,8 @@ export class Sessions {
     const channel = sessionChannel(clientId);
     const { queues, context } = this.#parts;
     return queues.inTurn(channel, async () => {
+      this.requirePersistent(clientId);
       let known = this.#sessions.get(clientId);
-      if (known !== undefined && !known.isDurable)
-        throw new BrokerError(
-          'precondition',
-          `The client '${clientId}' is connected with a session that is not persistent. Disconnect it first.`,
-        );
       if (known !== undefined && known.link === undefined && !queues.exists(channel)) {
         // A reset has removed it from the store.
         void this.end(known);

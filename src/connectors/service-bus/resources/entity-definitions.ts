@@ -4,6 +4,7 @@ import type { Authority } from '../../../core/access/authority.ts';
 import type { RegistryView } from '../../../core/registry/types.ts';
 import { FixedFields } from '../../kit/declared/declared-kinds.ts';
 import { isSameState } from '../../kit/declared/states.ts';
+import type { ClearedFields } from '../../kit/resources/cleared-fields.ts';
 import type { Definition } from '../../kit/resources/resources.ts';
 import { FIXED_SETTINGS } from '../entities/checks.ts';
 import type { RuleDefinition } from '../entities/definitions.ts';
@@ -38,6 +39,20 @@ export function changesOf(definition: EntityDefinition, now: number): EntityChan
   return {
     settings: Object.fromEntries(settings),
     rules: definition.rules?.map((rule) => ruleOf(rule, now)),
+  };
+}
+
+/** Sets what the definition lists, and returns what is cleared to its default. */
+export function changesWithDefaults(
+  definition: EntityDefinition,
+  cleared: ClearedFields,
+  now: number,
+): EntityChanges {
+  const { settings, rules } = changesOf(definition, now);
+  const defaults = Object.entries(DEFAULT_SETTINGS).filter(([name]) => cleared.has(name));
+  return {
+    settings: { ...Object.fromEntries(defaults), ...settings },
+    rules: cleared.has('rules') ? [defaultRule(now)] : rules,
   };
 }
 

@@ -1,6 +1,7 @@
 import { BrokerError } from '../../../core/errors.ts';
 import type * as v from 'valibot';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
+import type { ClearedFields } from '../../kit/resources/cleared-fields.ts';
 import {
   withOperations,
   type ConnectorResources,
@@ -13,7 +14,7 @@ import {
   topicDefinition,
   type RuleDefinition,
 } from '../entities/definitions.ts';
-import { subscriptionPath, type EntityKind } from '../entities/entity.ts';
+import { findEntity, subscriptionPath, subscriptionsOf, type EntityKind } from '../entities/entity.ts';
 import { ServiceBusError } from '../errors.ts';
 import type { Router } from '../publishing/router.ts';
 import type { Rule } from '../rules/rule.ts';
@@ -25,7 +26,7 @@ import { ruleOf } from './rule-definitions.ts';
 import { portableWriter, readPortable } from './portable.ts';
 import { withRouteEndpoints } from '../../kit/resources/resource-subscription.ts';
 import type { RouteEndpoint } from '../../kit/resources/route-endpoints.ts';
-import { changesOf, pathOf, type EntityDefinition } from './entity-definitions.ts';
+import { changesOf, changesWithDefaults, pathOf, type EntityDefinition } from './entity-definitions.ts';
 
 /** The resources with the operations that change them. */
 export function runningResources(context: ServerContext, shared: Shared, router: Router): ConnectorResources {
@@ -38,8 +39,14 @@ export function runningResources(context: ServerContext, shared: Shared, router:
     idOf: (definition) => pathOf(definition).toLowerCase(),
     create: ({ client }, definition) =>
       entities.create(client, kind, pathOf(definition), changesOf(definition, context.clock.now())),
-    update: ({ client }, id, definition) =>
-      entities.update(client, id, () => changesOf(definition, context.clock.now())),
+    update: ({ client }, id, definition, cleared) =>
+      entities.update(client, id, () => changesWithDefaults(definition, cleared, context.clock.now())),
+    mayAlsoDelete({ id }) {
+      const { registry } = context.ownBroker;
+      const entity = findEntity(registry, id);
+      const subscriptions = entity === undefined ? [] : subscriptionsOf(registry, entity);
+      return subscriptions.map(({ key }) => ({ kind: SUBSCRIPTION, id: key }));
+    },
     delete: ({ client }, { id }, ifEmpty = false) =>
       entities.delete(client, id, { ifEmpty }).catch((caught: unknown) => {
         const { kind: failure, message } = BrokerError.from(caught);
@@ -85,9 +92,9 @@ function ruleOperations(
           return { rules: [...rules, ruleOf(definition, clock.now())] };
         },
       ),
-    update: ({ client }, id, definition) =>
+    update: ({ client }, id, definition, cleared) =>
       entities.update(client, keyOfId(id), ({ rules }) => ({
-        rules: rules.map((rule) => (isNamed(rule, id) ? updatedRule(rule, definition) : rule)),
+        rules: rules.map((rule) => (isNamed(rule, id) ? updatedRule(rule, definition, cleared) : rule)),
       })),
     delete: ({ client }, { id }) =>
       entities.update(client, keyOfId(id), ({ rules }) => ({
@@ -96,13 +103,19 @@ function ruleOperations(
   };
 }
 
-/** Keeps the filter or action that the definition does not list, with its parameters. */
-function updatedRule({ filter, action, createdAt }: Rule, definition: RuleDefinition): Rule {
-  const hasFilter = (definition.sqlFilter ?? definition.correlationFilter) !== undefined;
+/** Keeps the filter or action that the definition neither lists nor clears, with its parameters. */
+function updatedRule(
+  { filter, action, createdAt }: Rule,
+  definition: RuleDefinition,
+  cleared: ClearedFields,
+): Rule {
+  const hasFilter =
+    (definition.sqlFilter ?? definition.correlationFilter) !== undefined ||
+    cleared.has(filter.kind === 'correlation' ? 'correlationFilter' : 'sqlFilter');
   return {
     ...ruleOf(definition, createdAt),
     ...(!hasFilter && { filter }),
-    ...(definition.action === undefined && action && { action }),
+    ...(definition.action === undefined && !cleared.has('action') && action && { action }),
   };
 }
 

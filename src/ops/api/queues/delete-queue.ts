@@ -2,6 +2,8 @@ import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
 import type { Client } from '../../../core/access/gatekeeper.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
+import type { QueueStats } from '../../../core/queue-stats-types.ts';
+import { countOf } from '../../actions/words.ts';
 import type { Resources } from '../resources/resources.ts';
 import type { Json } from '../responses/json.ts';
 import { isInUse } from '../../../core/queue-state.ts';
@@ -22,14 +24,7 @@ export async function deleteQueue(
   }: { readonly channel: ChannelName; readonly force: boolean; readonly ifEmpty?: boolean },
 ): Promise<Json<'RemovedMessages'>> {
   const { broker } = client;
-  // The route for resources comes here too.
-  requireNeeds(client, DELETE_QUEUE.each.queue, channel);
-  await broker.refresh([channel]);
-  const stats = broker.queueStats(channel);
-  if (stats === undefined) throw resources.queueNotFound(channel);
-  const obstacle = obstacleOf(client, resources, channel);
-  if (obstacle !== undefined)
-    throw new BrokerError('invalid-argument', `Cannot delete '${channel}': ${obstacle}`);
+  const stats = await requireDeletable(client, resources, channel);
   const { ready, delayed, inFlight } = stats;
   const messages = ready + delayed + inFlight;
   const consumers = stats.consumers + stats.waiters;
@@ -48,6 +43,24 @@ export async function deleteQueue(
   return { ready, delayed, inFlight };
 }
 
+/** Returns the queue's current stats. Throws if the client cannot delete it this way, even with `force`. */
+export async function requireDeletable(
+  client: Client,
+  resources: Resources,
+  channel: ChannelName,
+): Promise<QueueStats> {
+  const { broker } = client;
+  // The route for resources comes here too.
+  requireNeeds(client, DELETE_QUEUE.each.queue, channel);
+  await broker.refresh([channel]);
+  const stats = broker.queueStats(channel);
+  if (stats === undefined) throw resources.queueNotFound(channel);
+  const obstacle = obstacleOf(client, resources, channel);
+  if (obstacle !== undefined)
+    throw new BrokerError('invalid-argument', `Cannot delete '${channel}': ${obstacle}`);
+  return stats;
+}
+
 function obstacleOf({ broker }: Client, resources: Resources, channel: ChannelName): string | undefined {
   const real = broker.baseOf(channel);
   if (broker.resolve(channel) !== channel)
@@ -62,8 +75,4 @@ function needsForce(channel: ChannelName, reason: string): BrokerError {
     'precondition',
     `Queue '${channel}' was not deleted: ${reason}. To delete it anyway, add --yes (force=true in the API).`,
   );
-}
-
-export function countOf(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }

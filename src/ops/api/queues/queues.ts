@@ -1,7 +1,10 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
 import { createStandIn, sendTargetOf, unheardWarning } from '../../messages/implicit-topics.ts';
-import type { ResourceService } from '../../resources/resource-service.ts';
+import { fromCurrentLeader, type ResourceService } from '../../resources/resource-service.ts';
+import type { Changed } from '../../resources/types.ts';
+import { callerOf, reportQuery, wantsReport } from '../resources/resource-requests.ts';
+import { purgeByName } from './purge-queue.ts';
 import { probeFor, runWhereServed } from '../messages/publish.ts';
 import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
 import { oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
@@ -56,7 +59,10 @@ export const purgeBody = structure({
   delayed: v.optional(v.boolean(), true),
   inFlight: v.optional(v.boolean(), false),
 });
-export const deleteQuery = v.object({ force: v.optional(oneOf(['true', 'false']), 'false') });
+export const deleteQuery = v.object({
+  force: v.optional(oneOf(['true', 'false']), 'false'),
+  ...reportQuery.entries,
+});
 export const moveBody = structure({ to: v.string(), max: v.optional(count, MESSAGES_PER_REQUEST_MAX) });
 
 interface Context {
@@ -225,8 +231,13 @@ function removalRoutes(app: Routes, context: Context): void {
     };
   });
 
-  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'RemovedMessages'>> => {
+  app.post<OfChannel>('/api/v1/queues/:channel/purge', async (request): Promise<Json<'QueueRemoval'>> => {
     const { delayed, inFlight } = readBody(purgeBody, request.body);
+    if (wantsReport(request)) {
+      const purge = { delayed, inFlight, dryRun: false };
+      const { purged, report } = await purgeByName(context, request, request.params.channel, purge);
+      return { ...purged, report };
+    }
     const broker = clients.brokerOf(request);
     return broker.purge(await existingQueue(context, request, request.params.channel), {
       client: clients.senderOf(request),
@@ -239,7 +250,13 @@ function removalRoutes(app: Routes, context: Context): void {
   app.delete<OfChannel & { Querystring: unknown }>('/api/v1/queues/:channel', async (request) => {
     const channel = channelName(request.params.channel);
     const force = readBody(deleteQuery, request.query).force === 'true';
-    return deleteQueue(clients.clientOf(request), await resourcesOf(context, request), { channel, force });
+    if (context.service === undefined || !wantsReport(request))
+      return deleteQueue(clients.clientOf(request), await resourcesOf(context, request), { channel, force });
+    const deletion = { do: 'delete-queue', channel, force, report: true } as const;
+    const answer = (await context.service.run(callerOf(clients, request), deletion)) as Changed | undefined;
+    const report = fromCurrentLeader(answer?.report);
+    const { ready, delayed, inFlight } = report.destroyed;
+    return { ready, delayed, inFlight, report } satisfies Json<'QueueRemoval'>;
   });
 }
 

@@ -4,7 +4,7 @@ import type { ResourceService } from '../../resources/resource-service.ts';
 import { readBody } from '../messages/message-json.ts';
 import type { ApiClients } from '../requests/clients.ts';
 import type { Routes } from '../security/declared-routes.ts';
-import { callerOf } from './resource-routes.ts';
+import { callerOf } from './resource-requests.ts';
 
 /** About 100,000 resources. */
 const DECLARATIONS_BYTES_MAX = 16 * 1024 * 1024;

@@ -5,12 +5,13 @@ import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.ts';
 import type { ClusterHistory } from '../../history/cluster-history.ts';
 import { problemListOf } from '../../problems/list.ts';
 import type { ResourceService } from '../../resources/resource-service.ts';
-import { SORT_KEYS, type ResourceKey, type ResourceRequest, type Caller } from '../../resources/types.ts';
+import { SORT_KEYS, type Changed, type ResourceKey, type ResourceRequest } from '../../resources/types.ts';
 import type { ApiClients } from '../requests/clients.ts';
 import { readBody, wholeInQuery } from '../messages/message-json.ts';
 import { Resources, type ResourceSource } from './resources.ts';
 import type { Json } from '../responses/json.ts';
-import { originOfSocket } from '../../../transport/net/consumer-connection.ts';
+import { dryRunRoute } from './dry-run-route.ts';
+import { callerOf, DEFINITION_BYTES_MAX, reportQuery, wantsReport } from './resource-requests.ts';
 import type { Routes } from '../security/declared-routes.ts';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
 import { administrator } from '../../../connectors/kit/access/administrator.ts';
@@ -20,8 +21,6 @@ const RESOURCES_PER_ANSWER_MAX = 1000;
 /** Most nodes in a topology, and most edges between its focus and a node. */
 const TOPOLOGY_NODES_MAX = 2000;
 const TOPOLOGY_DEPTH_MAX = 10;
-/** Largest definition. Policies and message transforms can be long. */
-const DEFINITION_BYTES_MAX = 1024 * 1024;
 /** The largest message that the store takes, in Base64. */
 const MIGRATION_BYTES_MAX = 136 * 1024 * 1024;
 
@@ -63,7 +62,10 @@ export const problemsQuery = v.object({
   search: v.optional(text),
   max: v.optional(wholeInQuery(1, TOPOLOGY_NODES_MAX), '100'),
 });
-export const deleteQuery = v.object({ ifEmpty: v.optional(oneOf(['true', 'false']), 'false') });
+export const deleteQuery = v.object({
+  ifEmpty: v.optional(oneOf(['true', 'false']), 'false'),
+  ...reportQuery.entries,
+});
 export const purgeBody = structure({ inFlight: v.optional(v.boolean(), false) });
 
 interface OfResource {
@@ -109,14 +111,18 @@ export function resourceRoutes(
   });
   if (admin === undefined) return;
   migrationRoute(app, clients, admin);
+  dryRunRoute(app, clients, source, admin.service);
 
   const defining = { bodyLimit: DEFINITION_BYTES_MAX };
   app.get('/api/v1/resource-kinds', (request) => run(request, { do: 'kinds' }));
-  app.post<{ Params: { kind: string } }>('/api/v1/resources/:kind', defining, async (request, reply) =>
-    reply
-      .status(201)
-      .send(await run(request, { do: 'create', kind: request.params.kind, definition: request.body })),
-  );
+  app.post<{ Params: { kind: string } }>('/api/v1/resources/:kind', defining, async (request, reply) => {
+    const creation = { do: 'create', kind: request.params.kind, definition: request.body } as const;
+    const { existed, ...answer } = (await run(request, {
+      ...creation,
+      report: wantsReport(request),
+    })) as Changed;
+    return reply.status(existed === true ? 200 : 201).send(answer);
+  });
   app.get<OfResource>('/api/v1/resources/:kind/:id', (request) =>
     run(request, { do: 'get', key: request.params }),
   );
@@ -125,15 +131,22 @@ export function resourceRoutes(
       do: 'update',
       key: request.params,
       changes: readBody(tableOf(v.unknown()), request.body),
+      report: wantsReport(request),
     }),
   );
   app.delete<OfResource>('/api/v1/resources/:kind/:id', async (request, reply) => {
     const ifEmpty = readBody(deleteQuery, request.query).ifEmpty === 'true';
-    await run(request, { do: 'delete', key: request.params, ifEmpty });
-    return reply.status(204).send();
+    const deletion = { do: 'delete', key: request.params, ifEmpty, report: wantsReport(request) } as const;
+    const { report } = ((await run(request, deletion)) ?? {}) as Partial<Changed>;
+    return report === undefined ? reply.status(204).send() : ({ report } satisfies Json<'DeletedResource'>);
   });
   app.post<OfResource>('/api/v1/resources/:kind/:id/purge', (request) =>
-    run(request, { do: 'purge', key: request.params, ...readBody(purgeBody, request.body) }),
+    run(request, {
+      do: 'purge',
+      key: request.params,
+      ...readBody(purgeBody, request.body),
+      report: wantsReport(request),
+    }),
   );
   app.get<OfResource>('/api/v1/resources/:kind/:id/history', (request) =>
     run(request, { do: 'history', key: request.params }),
@@ -161,13 +174,4 @@ function migrationRoute(app: Routes, clients: ApiClients, { service }: ResourceA
     (request) =>
       service.run(callerOf(clients, request), { do: 'migrate', ...request.params, body: request.body }),
   );
-}
-
-export function callerOf(clients: ApiClients, request: FastifyRequest): Caller {
-  return {
-    clientId: clients.clientOf(request).principal,
-    origin: originOfSocket(request.raw.socket, 'api'),
-    senderId: clients.senderOf(request),
-    host: request.hostname || 'localhost',
-  };
 }

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { boolean, choice, integer, list, MESSAGE_COUNTS, object, text } from './fields.ts';
+import { PurgeResult, ResourceDetail } from './resources.ts';
 
 const STATEMENT = {
   dryRun: boolean('Nothing was changed. The sentences say what the action would do now.'),
@@ -63,9 +64,16 @@ export const ActionReport = object(
   'What an action on a resource would do, or has done.',
 );
 
-export const Deletion = object({ report: ActionReport });
+const REPORT = { report: v.optional(ActionReport) };
+const IF_ASKED = 'It has `report` if that was asked for.';
+
+export const ChangedResource = object({ ...ResourceDetail.entries, ...REPORT }, IF_ASKED);
+
+export const PurgedResource = object({ ...PurgeResult.entries, ...REPORT }, IF_ASKED);
+
+export const DeletedResource = object({ report: ActionReport });
 
 export const QueueRemoval = object(
-  { ...MESSAGE_COUNTS, report: v.optional(ActionReport) },
-  'The messages that were deleted. It has `report` if that was asked for.',
+  { ...MESSAGE_COUNTS, ...REPORT },
+  `The messages that were deleted. ${IF_ASKED}`,
 );

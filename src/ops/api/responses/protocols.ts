@@ -25,7 +25,6 @@ const subscribeDialog = object({
 
 const formRules = object({
   textStructure: v.optional(text('The values in this structure are sent as text.')),
-  essentialFields: v.optional(list(text(), 'Emptying one of these removes the structure that holds it.')),
   shorthand: v.optional(object({ structure: text(), sets: text('The field that the structure sets.') })),
 });
 

@@ -212,6 +212,7 @@ export const ADMIN_RIGHTS = {
   'PATCH /api/v1/resources/:kind/:id': CHANGE_RESOURCE,
   'DELETE /api/v1/resources/:kind/:id': CHANGE_RESOURCE,
   'POST /api/v1/resources/:kind/:id/purge': CHANGE_RESOURCE,
+  'POST /api/v1/dry-runs': { needs: through('the action that it tries'), audit: 'none' },
   'POST /api/v1/resources/:kind/:id/publish': PUBLISH,
   'POST /api/v1/resources/:kind/:id/records': READ_RECORDS,
   'POST /api/v1/resources/:kind/:id/reset-offsets': RESET_OFFSETS,

@@ -41,9 +41,12 @@ it("`resources delete` without --yes keeps a Service Bus queue's dead letters", 
   await server().broker.send([{ channel, body: Buffer.from('dead') }], { form: 'send' });
   const command = ['resources', 'delete', 'servicebus-queue', 'failing'];
   expect(await runCli(server(), command)).toMatchObject({
-    code: 1,
-    error: expect.stringContaining('dead letters, add --yes'),
+    code: 2,
+    error: expect.stringContaining('1 message (1 dead-lettered). Add --yes'),
   });
+  await expect(api.call('DELETE', 'resources/servicebus-queue/failing?ifEmpty=true')).rejects.toThrow(
+    /^412 .*dead letters, add --yes/,
+  );
   expect(await server().broker.peek(channel, 10)).toHaveLength(1);
   expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
 });
@@ -62,9 +65,12 @@ it.each([0, 100])(
     for (let at = 0; at < count; at++) await subscribe(`empty${at}`);
     const command = ['resources', 'delete', 'servicebus-topic', topic];
     expect(await runCli(server(), command)).toMatchObject({
-      code: 1,
+      code: 2,
       error: expect.stringContaining('--yes'),
     });
+    await expect(api.call('DELETE', `resources/servicebus-topic/${topic}?ifEmpty=true`)).rejects.toThrow(
+      /^412 /,
+    );
     expect(await api.names('kind=servicebus-subscription&max=200')).toHaveLength(count + 1);
     expect(await runCli(server(), [...command, '--yes'])).toMatchObject({ code: 0 });
   },

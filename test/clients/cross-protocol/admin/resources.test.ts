@@ -262,8 +262,12 @@ describe('one resource', () => {
     );
     expect(await run('resources history amqp-queue cli.jobs')).toMatch(/^0 TIME +READY.*\n\d{4}-/);
     expect(await run('resources delete amqp-queue cli.jobs')).toMatch(/^2 .*Add --yes/);
-    expect(await run('resources purge amqp-queue cli.jobs --yes')).toBe('0 1 message deleted\n');
-    expect(await run('resources delete amqp-queue cli.jobs')).toBe('0 amqp-queue cli.jobs deleted\n');
+    expect(await run('resources purge amqp-queue cli.jobs --yes')).toBe(
+      "0 Deleted 1 message from AMQP queue 'cli.jobs'.\n",
+    );
+    expect(await run('resources delete amqp-queue cli.jobs')).toMatch(
+      /^0 Deleted AMQP queue 'cli.jobs'.\nAlso deleted AMQP binding/,
+    );
     expect(await run('resources get amqp-queue cli.jobs')).toMatch(/^1 .*There is no amqp-queue/);
   });
 });

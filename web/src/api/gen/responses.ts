@@ -118,6 +118,116 @@ export type Capture = {
 export type CaptureList = {
   readonly captures: ReadonlyArray<Capture>;
 };
+/** It has `report` if that was asked for. */ export type ChangedResource = {
+  readonly kind: string;
+  readonly id: string;
+  /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+  readonly name: string;
+  /** Its name in the queue, log and trace routes. A route or a reader has none. */ readonly channel?: string;
+  readonly definition: Definition;
+  readonly addresses?: {
+    readonly url?: string;
+    readonly arn?: string;
+    /** The full Pub/Sub name. */ readonly name?: string;
+  };
+  /** The resources that it refers to. They need not exist. */ readonly links: ReadonlyArray<{
+    readonly relation: "source" | "target" | "dead-letter" | "alternate";
+    readonly kind: string;
+    readonly id: string;
+  }>;
+  readonly protocol: string;
+  /** The role `route` is that of a route, an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
+  readonly stats: ResourceStats;
+  /** Why a route that is not paused cannot go on, or why a subscription, rule or schedule may not deliver. */ readonly waiting?: string;
+  /** Of a schedule: the next five times at which it fires, in Unix ms. */ readonly nextTimes?: ReadonlyArray<number>;
+  /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
+  readonly related: ReadonlyArray<{
+    readonly relation: "source" | "target" | "dead-letter" | "alternate" | "alias";
+    /** `in` when the other resource links to this one. */ readonly direction: "out" | "in";
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** Something links to it, but it does not exist. */ readonly missing?: boolean;
+    /** The filter or binding key. */ readonly label?: string;
+  }>;
+  /** The number of related resources before the list was cut. */ readonly relatedTotal: number;
+  readonly aliases: ReadonlyArray<string>;
+  /** Of a queue: `GET /queues/{channel}/groups` lists groups that keep their order. */ readonly hasOrderedGroups?: boolean;
+  /** The `channel` with which its messages can be watched. */ readonly watchChannel?: string;
+  readonly consumers: ReadonlyArray<{
+    /** Empty if unknown. */ readonly name: string;
+    readonly kind: "consumer" | "receive";
+  }>;
+  /** A queue's consumers and pollers. Absent if its node cannot say. */ readonly receivers?: ReadonlyArray<Receiver>;
+  /** What is probably wrong. */ readonly problems: ReadonlyArray<Problem>;
+  /** Of a topic that has partitions. */ readonly partitions?: ReadonlyArray<{
+    readonly partition: number;
+    /** Its name in the log routes. */ readonly channel: string;
+    /** The offset of its first record. */ readonly start: number;
+    /** The offset that its next record gets. */ readonly end: number;
+    readonly bytes: number;
+    /** The first offset of its oldest open transaction. */ readonly openTransactionAt?: number;
+  }>;
+  /** Of such a topic: the readers that have offsets or assignments in it. */ readonly readers?: ReadonlyArray<{
+    readonly kind: string;
+    readonly id: string;
+    /** The protocol's term, such as `SQS queue`. */ readonly type: string;
+    readonly name: string;
+    /** In this topic. */ readonly lag?: number;
+    /** Its members. */ readonly consumers: number;
+  }>;
+  /** Of a reader whose connector runs: its state, in the protocol's words. */ readonly state?: string;
+  /** Of such a reader. */ readonly members?: ReadonlyArray<{
+    readonly id: string;
+    readonly clientId: string;
+    readonly host: string;
+    /** The name that it keeps across restarts. */ readonly instanceId?: string;
+    readonly assignment: ReadonlyArray<{
+      readonly topic: string;
+      readonly partitions: ReadonlyArray<number>;
+    }>;
+  }>;
+  /** Of a reader: the partitions that it has committed or is assigned. */ readonly offsets?: ReadonlyArray<{
+    /** The topic's kind. */ readonly kind: string;
+    /** The topic's id. */ readonly topic: string;
+    readonly partition: number;
+    /** The next offset to read. Absent before the first commit. */ readonly committed?: number;
+    /** Unix time in milliseconds. */ readonly committedAt?: number;
+    /** The end of the committed records. */ readonly end: number;
+    readonly lag?: number;
+    /** The id of the member that reads it. */ readonly member?: string;
+  }>;
+  /** Of a share group: the first 1,000 ranges of acquired records. */ readonly locks?: ReadonlyArray<{
+    /** The id of the member that holds the records. It may have left the group. */ readonly member: string;
+    readonly kind: string;
+    readonly topic: string;
+    readonly partition: number;
+    /** The first offset. */ readonly first: number;
+    /** The last offset. */ readonly last: number;
+    /** With this one. */ readonly deliveries: number;
+    /** When the lock expires. Unix time in milliseconds. */ readonly lockedUntil: number;
+  }>;
+  /** Their number before the list was cut. */ readonly offsetsTotal?: number;
+  /** Of a queue with sessions that the caller may read: first the held ones, then the longest. */ readonly sessions?: ReadonlyArray<{
+    readonly id: string;
+    readonly ready: number;
+    readonly delayed: number;
+    readonly inFlight: number;
+    /** Present while a receiver holds it. Unix time in milliseconds. */ readonly lockedUntil?: number;
+    /** That receiver. */ readonly consumer?: string;
+    readonly connection?: ConsumerConnection;
+    /** Present if it has a state. Unix time in milliseconds. */ readonly stateSetAt?: number;
+    /** A state of up to about 4 KiB. */ readonly state?: {
+      readonly body: string;
+      /** `base64` when the body is not valid UTF-8. */ readonly bodyEncoding: "text" | "base64";
+      /** The size of the whole body. */ readonly bytes: number;
+    };
+  }>;
+  /** Their number before the list was cut. */ readonly sessionsTotal?: number;
+  readonly report?: ActionReport;
+};
 export type ChangedUser = {
   readonly name: string;
   /** Has every right. */ readonly admin: boolean;
@@ -331,7 +441,7 @@ export type DeclarationStep = {
 export type DeletedCaptures = {
   readonly deleted: number;
 };
-export type Deletion = {
+export type DeletedResource = {
   readonly report: ActionReport;
 };
 export type Destinations = {
@@ -701,7 +811,6 @@ export type Protocols = {
       /** Likewise for the parts that only the topology map leaves out. */ readonly hiddenOnMap?: string;
       readonly form?: {
         /** The values in this structure are sent as text. */ readonly textStructure?: string;
-        /** Emptying one of these removes the structure that holds it. */ readonly essentialFields?: ReadonlyArray<string>;
         readonly shorthand?: {
           readonly structure: string;
           /** The field that the structure sets. */ readonly sets: string;
@@ -769,6 +878,10 @@ export type PublishResult = {
 };
 export type PurgeResult = {
   readonly purged: RemovedMessages;
+};
+/** It has `report` if that was asked for. */ export type PurgedResource = {
+  readonly purged: RemovedMessages;
+  readonly report?: ActionReport;
 };
 export type QueueList = {
   readonly queues: ReadonlyArray<QueueStats>;

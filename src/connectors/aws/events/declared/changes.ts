@@ -1,5 +1,6 @@
 import { requireNeeds } from '../../../kit/access/declarations.ts';
 import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { ClearedFields } from '../../../kit/resources/cleared-fields.ts';
 import type { Actor } from '../../../kit/resources/resources.ts';
 import type { Call, ServiceOperation } from '../../shared/calls/operation.ts';
 import { inProcessCall, servicesOfKey } from '../../shared/calls/in-process-call.ts';
@@ -8,6 +9,7 @@ import { onConnection, toChangeRule } from '../access.ts';
 import { createArchive, deleteArchive, replaceArchive, updateArchive } from '../archives/archives.ts';
 import {
   createApiDestination,
+  DEFAULT_RATE_PER_SECOND,
   deleteApiDestination,
   replaceApiDestination,
   updateApiDestination,
@@ -26,6 +28,7 @@ import { deleteEventBus } from '../operations/delete-event-bus.ts';
 import { deleteRule } from '../operations/delete-rule.ts';
 import { putRule } from '../operations/put-rule.ts';
 import { tagResource } from '../operations/tag-resource.ts';
+import { untagResource } from '../operations/untag-resource.ts';
 import { updateEventBus } from '../operations/update-event-bus.ts';
 import { changing } from '../operation.ts';
 import {
@@ -67,7 +70,7 @@ interface Subject {
 
 export interface ResourceChanges<D> {
   create(subject: Subject, definition: D): Promise<unknown>;
-  update(subject: Subject, definition: D): Promise<unknown>;
+  update(subject: Subject, definition: D, cleared: ClearedFields): Promise<unknown>;
   conform(subject: Subject, definition: D): Promise<unknown>;
   delete(subject: Subject): Promise<unknown>;
   /** See `DeclaredKind.remove`. Absent: it holds no messages, and `delete` removes it. */
@@ -88,6 +91,19 @@ function tagList(tags: Readonly<Record<string, string>> = {}): readonly object[]
   return Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
 }
 
+/** The definition with the defaults of the fields that are cleared. */
+function withDefaults<D extends object>(definition: D, cleared: ClearedFields, defaults: Partial<D>): D {
+  return {
+    ...definition,
+    ...Object.fromEntries(Object.entries(defaults).filter(([name]) => cleared.has(name))),
+  };
+}
+
+async function removeTags(subject: Subject, ResourceARN: string, cleared: ClearedFields): Promise<void> {
+  const TagKeys = cleared.namesIn('tags');
+  if (TagKeys.length > 0) await run(subject, untagResource, { ResourceARN, TagKeys });
+}
+
 /** Gives a bus exactly these settings and `Tags`, and no policy. */
 const replaceBus = changing('UpdateEventBus', updateEventBus.access, async (call) => {
   const bus = namedBus(call, 'Name');
@@ -103,19 +119,18 @@ export const BUSES: ResourceChanges<BusDefinition> = {
   // The default bus always exists, and is stored at its first change.
   create: (subject, bus) =>
     isDefaultBus(subject.key)
-      ? BUSES.update(subject, bus)
+      ? BUSES.update(subject, bus, ClearedFields.NONE)
       : run(subject, createEventBus, {
           Name: bus.name,
           Description: bus.description,
           Tags: tagList(bus.tags),
         }),
-  async update(subject, { name, description, tags }) {
+  async update(subject, bus, cleared) {
+    const { name, description, tags } = withDefaults(bus, cleared, { description: '' });
+    const ResourceARN = busArn(subject.services.config, subject.key);
     await run(subject, updateEventBus, { Name: name, Description: description });
-    if (tags !== undefined)
-      await run(subject, tagResource, {
-        ResourceARN: busArn(subject.services.config, subject.key),
-        Tags: tagList(tags),
-      });
+    await removeTags(subject, ResourceARN, cleared);
+    if (tags !== undefined) await run(subject, tagResource, { ResourceARN, Tags: tagList(tags) });
   },
   conform: (subject, { name, description, tags }) =>
     run(subject, replaceBus, { Name: name, Description: description, Tags: tagList(tags) }),
@@ -196,7 +211,11 @@ export const RULES: ResourceChanges<RuleDefinition> = {
     ruleToChange(callOf(subject, {}), subject.key);
     throw alreadyExists(`Rule ${rule.name} already exists.`);
   },
-  update: (subject, rule) => storeRule(subject, rule, storedRule(subject)),
+  async update(subject, rule, cleared) {
+    const defaults = { pattern: '', schedule: '', targets: [], enabled: true, description: '' };
+    await storeRule(subject, withDefaults(rule, cleared, defaults), storedRule(subject));
+    await removeTags(subject, ruleArn(subject.services.config, subject.key), cleared);
+  },
   async conform(subject, rule) {
     const { services, actor, key } = subject;
     const { pattern, schedule, enabled = true, description, targets = [], tags = {} } = rule;
@@ -234,7 +253,8 @@ function archiveInput({ name, pattern, retentionDays, description }: ArchiveDefi
 export const ARCHIVES: ResourceChanges<ArchiveDefinition> = {
   create: (subject, archive) =>
     run(subject, createArchive, { ...archiveInput(archive), EventSourceArn: nameOfKey(archive.bus) }),
-  async update(subject, archive) {
+  async update(subject, given, cleared) {
+    const archive = withDefaults(given, cleared, { pattern: '', retentionDays: 0, description: '' });
     if ((archive.pattern ?? archive.retentionDays ?? archive.description) !== undefined)
       await run(subject, updateArchive, archiveInput(archive));
   },
@@ -319,12 +339,15 @@ export const DESTINATIONS: ResourceChanges<DestinationDefinition> = {
       { destination: createApiDestination, connection: replaceConnection },
       completed(definition),
     ),
-  update: (subject, definition) =>
-    storeDestination(
+  async update(subject, definition, cleared) {
+    if (cleared.has('url') || cleared.has('auth')) throw invalid('An API destination needs url and auth.');
+    const defaults = { method: 'POST', ratePerSecond: DEFAULT_RATE_PER_SECOND, description: '' } as const;
+    await storeDestination(
       subject,
       { destination: updateApiDestination, connection: updateConnection },
-      definition,
-    ),
+      withDefaults(definition, cleared, defaults),
+    );
+  },
   conform: (subject, definition) =>
     storeDestination(
       subject,

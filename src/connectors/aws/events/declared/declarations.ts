@@ -44,7 +44,8 @@ export function eventOperations(
     ...identity,
     create: async (actor, definition) =>
       pick(await load()).create({ services, actor, key: identity.idOf(definition) }, definition),
-    update: async (actor, key, definition) => pick(await load()).update({ services, actor, key }, definition),
+    update: async (actor, key, definition, cleared) =>
+      pick(await load()).update({ services, actor, key }, definition, cleared),
     conform: async (actor, key, definition) =>
       pick(await load()).conform({ services, actor, key }, definition),
     delete: async (actor, { id: key }) => pick(await load()).delete({ services, actor, key }),

@@ -4,7 +4,7 @@ const protocolName = 'Amazon EventBridge';
 const FIXED = { ...ADVANCED, fixed: true };
 
 const description = field('description', 'text', 'A text for people.', ADVANCED);
-const tags = field('tags', 'map', 'Tags to add or change.', ADVANCED);
+const tags = field('tags', 'map', 'Names and values of your own.', ADVANCED);
 const bus = field('bus', 'text', 'The event bus.', { ...KEY_FIELD, references: 'eventbridge-bus' });
 const namespaceFields = [
   field('region', 'text', 'With namespaces: the region to create it in.', FIXED),

@@ -26,7 +26,7 @@ import { endpointRefusal } from '../../shared/webhook-rules.ts';
 import { isSameState } from '../../../kit/declared/states.ts';
 
 const DESTINATIONS_MAX = 3_000;
-const DEFAULT_RATE_PER_SECOND = 300;
+export const DEFAULT_RATE_PER_SECOND = 300;
 const RATE_PER_SECOND_MAX = 1_000_000;
 
 type Destination = Pick<RegistryEntry<DestinationRecord>, 'key' | 'value' | 'version'>;

@@ -1,4 +1,5 @@
 import { nameOfKey, prefixOfKey } from '../../../kit/access/namespaces.ts';
+import type { ClearedFields } from '../../../kit/resources/cleared-fields.ts';
 import type { Table } from '../../../../input/schemas/read.ts';
 import type { AwsConfig } from '../../config/config.ts';
 import { destinationOf } from '../../event-model/target.ts';
@@ -12,7 +13,7 @@ import { configOfKey, namespaceOf } from '../../shared/namespaces.ts';
 export function membersOf(
   definition: ScheduleDefinition,
   namespace: Namespace,
-  current?: ScheduleSettings,
+  current?: Partial<ScheduleSettings>,
 ): Table {
   const { expression, target, timezone, start, end, flexibleWindowMinutes: minutes } = definition;
   const { enabled, description, deleteAfterCompletion: deletes } = definition;
@@ -32,6 +33,27 @@ export function membersOf(
     ...(deletes !== undefined && { ActionAfterCompletion: deletes ? 'DELETE' : 'NONE' }),
     ...(target !== undefined && { Target: targetMembers(target, namespace, current?.Target) }),
   };
+}
+
+/** The member of a schedule's settings that each field of a definition sets. */
+const MEMBERS: Readonly<Record<string, keyof ScheduleSettings>> = {
+  timezone: 'ScheduleExpressionTimezone',
+  start: 'StartDate',
+  end: 'EndDate',
+  flexibleWindowMinutes: 'FlexibleTimeWindow',
+  enabled: 'State',
+  description: 'Description',
+  deleteAfterCompletion: 'ActionAfterCompletion',
+  target: 'Target',
+};
+
+/** UpdateSchedule returns the members that it does not get to their defaults. */
+export function withoutCleared(
+  settings: ScheduleSettings,
+  cleared: ClearedFields,
+): Partial<ScheduleSettings> {
+  const members = new Set<string | undefined>(cleared.namesIn().map((field) => MEMBERS[field]));
+  return Object.fromEntries(Object.entries(settings).filter(([member]) => !members.has(member)));
 }
 
 function defaultRole(accountId: string): string {

@@ -13,7 +13,7 @@ export const SCHEDULE_GROUP: KindDescription = {
   role: 'route',
   linksTo: [],
   sources: ['schedules'],
-  fields: [NAME, field('tags', 'map', 'Tags to add or change.'), ...NAMESPACE],
+  fields: [NAME, field('tags', 'map', 'Names and values of your own.'), ...NAMESPACE],
 };
 
 export const SCHEDULE: KindDescription = {

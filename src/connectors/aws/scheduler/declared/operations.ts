@@ -1,4 +1,5 @@
 import { nameOfKey } from '../../../kit/access/namespaces.ts';
+import { ClearedFields } from '../../../kit/resources/cleared-fields.ts';
 import type { Actor } from '../../../kit/resources/resources.ts';
 import { keyOf, namespaceOf } from '../../shared/namespaces.ts';
 import { servicesOfKey } from '../../shared/calls/in-process-call.ts';
@@ -11,7 +12,7 @@ import {
 } from '../../event-model/scheduler/names.ts';
 import { findGroup, SCHEDULE_KIND, type ScheduleRecord } from '../../event-model/scheduler/records.ts';
 import type { Scheduler } from '../scheduler.ts';
-import { membersOf, scheduleState } from './definitions.ts';
+import { membersOf, scheduleState, withoutCleared } from './definitions.ts';
 import {
   groupDefinition,
   scheduleDefinition,
@@ -71,12 +72,21 @@ export function groupOperations(services: SchedulerContext): ConformingOperation
         Name: definition.name,
         Tags: tagsOf(definition),
       }),
-    async update(actor, group, definition) {
-      const input = { ResourceArn: groupArn(config, group), Tags: tagsOf(definition) };
+    async update(actor, group, definition, cleared) {
+      const ResourceArn = groupArn(config, group);
+      const TagKeys = cleared.namesIn('tags');
+      if (TagKeys.length > 0)
+        await run(services, { ...actor, group }, 'UntagResource', { ResourceArn, TagKeys });
+      const input = { ResourceArn, Tags: tagsOf(definition) };
       if (input.Tags.length > 0) await run(services, { ...actor, group }, 'TagResource', input);
     },
     delete: (actor, { id }) =>
       run(services, { ...actor, group: id }, 'DeleteScheduleGroup', { Name: nameOfKey(id) }),
+    mayAlsoDelete: ({ id }) =>
+      Array.from(broker.registry.scan(SCHEDULE_KIND, '', scheduleKey(id, '')), ({ key }) => ({
+        kind: 'scheduler-schedule',
+        id: key,
+      })),
     conform,
     async remove(actor, id, ifEmpty) {
       const name = nameOfKey(id);
@@ -101,10 +111,13 @@ export function scheduleOperations(services: SchedulerContext): ConformingOperat
     id: string,
     operation: OperationName,
     definition?: ScheduleDefinition,
+    cleared = ClearedFields.NONE,
   ): Promise<unknown> => {
     const { group, name } = partsOfScheduleKey(id);
     const current = broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, id)?.value.settings;
-    const members = definition && membersOf(definition, namespaceOf(config, group), current);
+    const members =
+      definition &&
+      membersOf(definition, namespaceOf(config, group), current && withoutCleared(current, cleared));
     return run(services, { ...actor, group }, operation, {
       ...members,
       Name: name,
@@ -116,7 +129,7 @@ export function scheduleOperations(services: SchedulerContext): ConformingOperat
     keyFields: ['name', 'group', 'region', 'accountId'],
     idOf,
     create: (actor, definition) => change(actor, idOf(definition), 'CreateSchedule', definition),
-    update: (actor, id, definition) => change(actor, id, 'UpdateSchedule', definition),
+    update: (actor, id, definition, cleared) => change(actor, id, 'UpdateSchedule', definition, cleared),
     async conform(actor, id, definition) {
       const { group, name } = partsOfScheduleKey(id);
       const current = broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, id)?.value;
