@@ -203,7 +203,7 @@ function operationsOf(
         );
       await putRoute(running, client, { ...rest, to }, 'by-hand');
     },
-    async update({ client }, name, changes) {
+    async update({ client }, name, changes, cleared) {
       const [{ putRoute }, running] = await load();
       // The running route may be storing the kind of an end.
       await retryOnConflict(broker, async () => {
@@ -213,7 +213,7 @@ function operationsOf(
           running,
           client,
           {
-            ...current,
+            ...cleared.without(current),
             ...changes,
             to: changes.to ?? current.to,
             fromKind: current.fromKind,
@@ -222,6 +222,7 @@ function operationsOf(
         );
       });
     },
+    mayAlsoDelete: ({ id }) => [{ kind: NATIVE_KINDS.queue, id: deadLetterQueueOf(id) }],
     async delete({ client }, { id }) {
       const [{ deleteRoute }, running] = await load();
       await retryOnConflict(broker, () => deleteRoute(running, client, id, 'with-dead-letters'));
