@@ -4,7 +4,6 @@ import { inSlices } from '../../base/slices.ts';
 import type { Connector } from '../../connectors/kit/connector.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
-import type { MessageEvents } from '../../core/ports/observer.ts';
 import type { Placement } from '../../core/ports/placement.ts';
 import type { QueueStats, StateQueueTest } from '../../core/queue-stats-types.ts';
 import {
@@ -34,7 +33,6 @@ export interface HistoryParts {
   readonly placement: Placement;
   readonly connectors: readonly Connector[];
   readonly routes?: Pick<Connector, 'takePublishCounts'>;
-  readonly events?: Pick<MessageEvents, 'viewOf'>;
   readonly holdsState?: StateQueueTest;
   /** Gets the stats of each queue that this node leads, in every round. */
   readonly onQueue?: (stats: QueueStats) => void;
@@ -239,7 +237,7 @@ export class History {
   }
 
   #sampleLog(round: Round, name: ChannelName): void {
-    const { broker, placement, events } = this.#parts;
+    const { broker, placement } = this.#parts;
     round.channels++;
     if (!placement.owns({ log: name })) return;
     const { lastSequence = 0, settings } = broker.logStats(name) ?? {};
@@ -252,9 +250,7 @@ export class History {
       const whole = settings.partOf ?? name;
       round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);
     }
-    // A topic's messages are counted in the queues of its subscriptions.
-    const logRate = inRate > 0 && events?.viewOf(name).hasTopics === true ? 0 : inRate;
-    const sample = { ...EMPTY_SAMPLE, inRate, logRate };
+    const sample = { ...EMPTY_SAMPLE, inRate, logRate: inRate };
     this.#record(round, series, `log:${name}`, sample);
     if (round.records) round.total = addToTotal(round.total, 'log', sample);
   }

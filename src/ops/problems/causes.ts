@@ -1,10 +1,11 @@
 // Several judges may see one cause. This keeps the finding that says the most about it.
 import type { QueueSample } from '../../core/progress-types.ts';
+import type { Json } from '../api/responses/json.ts';
 import type { Finding, WatchedCode } from './findings.ts';
 import { lossByAge } from './forecasts.ts';
 
 /** The problems that keep a queue's messages from being finished. */
-export const OBSTACLES: readonly WatchedCode[] = ['group-blocked', 'consumer-stalled', 'redelivery-loop'];
+const OBSTACLES: readonly string[] = ['group-blocked', 'consumer-stalled', 'redelivery-loop'];
 
 function ofCode<Code extends WatchedCode>(found: readonly Finding[], code: Code): Finding<Code>[] {
   return found.filter((one) => one.code === code) as Finding<Code>[];
@@ -57,6 +58,27 @@ export function withForecast(found: readonly Finding[], queue: QueueSample, now:
       ? lossByAge(queue.settings, oldestAt === 0 ? 0 : now - oldestAt)
       : behind?.facts.forecast;
   return kept.map((one) => (one === obstacle ? { ...one, facts: { ...one.facts, forecast } } : one));
+}
+
+/**
+ * Joins the limits that a queue has reached with the problem that keeps it from being emptied, if it has one. A missing consumer is
+ * only the explanation, and a stalled one is the problem, because it names a client.
+ */
+export function withLimitsReached(
+  limits: readonly Json<'Problem'>[],
+  others: readonly Json<'Problem'>[],
+): readonly Json<'Problem'>[] {
+  const [limit] = limits;
+  const cause = others.find(({ code }) => OBSTACLES.includes(code) || code === 'no-consumer');
+  if (limit === undefined || cause === undefined) return [...limits, ...others];
+  const isMissing = cause.code === 'no-consumer';
+  const parts = isMissing ? [...limits, cause] : [cause, ...limits];
+  const joined = {
+    ...(isMissing ? limit : cause),
+    message: parts.map(({ message }) => message).join(' '),
+    advice: cause.advice,
+  };
+  return [joined, ...others.filter((one) => one !== cause)];
 }
 
 /** Of one reader's findings, one for each member's blocked partitions in a topic, and one for a topic's deleted records. */

@@ -313,6 +313,10 @@ export const STANDING = {
   'no-dead-letter-queue': {
     advice: 'Bind or subscribe a queue for them before a message fails, or it will be dropped.',
   },
+  unconfirmed: {
+    advice:
+      'Let the endpoint open the SubscribeURL of the confirmation that it was sent. Subscribing again sends a new one.',
+  },
   'no-consumer': { advice: 'Start its consumers, or check why they cannot connect.' },
   'dead-letters': MOVE_DEAD_LETTERS,
   'dead-letters-growing': MOVE_DEAD_LETTERS,

@@ -70,6 +70,19 @@ export function lossByAge(settings: QueueSettings, ageMs: number): Forecast | un
   return ifNearLoss(earliest(ageLimits(settings, ageMs, STANDSTILL)));
 }
 
+/** The same for a queue without a consumer, which may also fill up. */
+export function lossWithoutConsumer(
+  settings: QueueSettings,
+  { ready, ageMs, perSecond }: { readonly ready: number; readonly ageMs: number; readonly perSecond: number },
+): Forecast | undefined {
+  const drops = settings.overflow === 'drop-head' && perSecond > 0;
+  const inMs = drops
+    ? msToLength(settings.maxLength, ready, { growth: perSecond / 1000, consumed: 0 })
+    : Infinity;
+  const whenFull: Forecast = { limit: 'length limit', effect: effectOf(settings, 'overflow'), inMs };
+  return ifNearLoss(earliest([whenFull, ...ageLimits(settings, ageMs, STANDSTILL)]));
+}
+
 /** The same for a record that a reader does not get past. */
 export function lossByRetention({ settings }: LogStats, ageMs: number): Forecast | undefined {
   return ifNearLoss({

@@ -6,7 +6,7 @@ import type { QueueSample } from '../../core/progress-types.ts';
 import { withForecast, withoutRepeats } from './causes.ts';
 import { WATCHED, WATCHED_CODES } from './codes.ts';
 import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
-import { Patience, type QueueJudge, type QueueMoment, type Returns } from './judges/judge.ts';
+import { GAP_MS_MAX, Patience, type QueueJudge, type QueueMoment, type Returns } from './judges/judge.ts';
 import { Rhythm } from './rhythm.ts';
 import { worstOf, type Rounds } from './rounds.ts';
 
@@ -37,7 +37,9 @@ interface QueueRecord {
   before: QueueMoment['before'] & Pick<QueueSample, 'lastReceiveAt'>;
   /** At that sample, the returns of each consumer that had any. */
   returnsByHolder: ReadonlyMap<number, number> | undefined;
-  /** Undefined while the queue `isQuiet`. */
+  /** When a sample last had a client's return. */
+  returnedAt: number;
+  /** Undefined while there is nothing to judge. */
   judges: readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[] | undefined;
 }
 
@@ -87,6 +89,7 @@ export class QueueRounds implements Rounds {
       patience: new Patience(),
       before: countersOf(queue),
       returnsByHolder: undefined,
+      returnedAt: -Infinity,
       judges: undefined,
     };
   }
@@ -100,7 +103,9 @@ function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): reado
   record.before = countersOf(queue);
   const wasRead = delivered !== before.delivered || lastReceiveAt !== before.lastReceiveAt;
   record.rhythm.note(hasReceivers || inFlight > 0 || wasRead, now);
-  const isEmpty = isQuiet(queue);
+  if (returns.count > 0) record.returnedAt = now;
+  // One consumer may keep failing in a queue that the others keep empty.
+  const isEmpty = isQuiet(queue) && now - record.returnedAt > GAP_MS_MAX;
   const judges = record.judges ?? (isEmpty ? [] : newJudges());
   record.judges = isEmpty ? undefined : judges;
   let moment: QueueMoment = { now, queue, before, returns, patience, groupTerm, found: [] };

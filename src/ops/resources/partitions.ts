@@ -1,6 +1,5 @@
 // The details of topics with partitions, and of their readers.
 import {
-  lagOf,
   type ReaderMember,
   type ReaderOffset,
   type TopicPartition,
@@ -9,6 +8,7 @@ import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Resource } from '../../connectors/kit/resources/resources.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { Json } from '../api/responses/json.ts';
+import { lagIn, partitionsOfReader, totalLag } from './reader-lag.ts';
 import type { ResourceView } from './view.ts';
 
 /** Most partitions in the details of a reader. Those with the most lag are kept. */
@@ -34,12 +34,11 @@ export async function partitionDetails(
     partitions: await Promise.all(partitions),
     readers: readers.map((reader) => {
       const { kind, id, type, name } = reader;
-      const { offsets = [], memberCount = 0 } = reader.progress?.() ?? {};
-      const lags = offsets
-        .filter((one) => one.kind === topic.kind && one.id === topic.id)
-        .map(({ offset, log, finished }) => lagOf(offset, broker.logStats(log), finished));
-      const lag = lags.length === 0 ? undefined : lags.reduce((sum, one) => sum + one);
-      return { kind, id, type, name, lag, consumers: memberCount };
+      const ofTopic = partitionsOfReader(view.manager, reader).filter(
+        (one) => one.kind === topic.kind && one.id === topic.id,
+      );
+      const { memberCount = 0 } = reader.progress?.() ?? {};
+      return { kind, id, type, name, ...totalLag(broker, ofTopic), consumers: memberCount };
     }),
   };
 }
@@ -64,8 +63,8 @@ export async function readerDetails(
     ChannelName,
     TopicPartition & Pick<OffsetJson, 'committed' | 'committedAt' | 'member'> & Pick<ReaderOffset, 'finished'>
   >();
-  for (const { log, offset: committed, ...rest } of view.offsetsOf(reader))
-    rows.set(log, { ...rest, committed });
+  for (const { log, offset: committed, ...rest } of partitionsOfReader(manager, reader))
+    if (client.sees('log', log)) rows.set(log, { ...rest, committed });
   for (const { id: member, assignment } of members ?? [])
     for (const one of assignment) {
       const log = logOf(one);
@@ -75,7 +74,14 @@ export async function readerDetails(
   await parts.broker.refresh([...rows.keys()]);
   const offsets = [...rows].map(([log, { kind, id: topic, finished, ...row }]): OffsetJson => {
     const stats = parts.broker.logStats(log);
-    const lag = row.committed === undefined ? undefined : lagOf(row.committed, stats, finished);
+    const lag = lagIn(parts.broker, {
+      kind,
+      id: topic,
+      partition: row.partition,
+      log,
+      offset: row.committed,
+      finished,
+    });
     return { kind, topic, ...row, end: stats?.lastSequence ?? 0, lag };
   });
   return {

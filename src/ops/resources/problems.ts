@@ -2,16 +2,18 @@ import { inSlices } from '../../base/slices.ts';
 import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
 import { isInternalSubscriptionName } from '../../core/channel-name.ts';
 import type { Json } from '../api/responses/json.ts';
+import { isReachedLimit, withLimitsReached } from '../problems/causes.ts';
 import { STANDING, type StandingCode } from '../problems/codes.ts';
 import { describeFinding } from '../problems/describe.ts';
 import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.ts';
+import { lossWithoutConsumer, reprieveOf, warningOf } from '../problems/forecasts.ts';
 import type { ClusterFindings } from '../problems/monitor.ts';
 import { messages } from '../problems/words.ts';
 import { nodeIdOf, type Graph, type GraphNode } from './graph.ts';
 import { HeldDeadLetters } from './held-dead-letters.ts';
 import { Paths, type DeadLetterSources } from './paths.ts';
 import { STRAY_QUEUE } from './stray-queues.ts';
-import type { ResourceStats, ResourceView } from './view.ts';
+import { routingOf, type ResourceStats, type ResourceView } from './view.ts';
 import type { Resource } from '../../connectors/kit/resources/resources.ts';
 
 /** A consumer may be away for this long: between two polls, during a restart, or before its first message. */
@@ -117,22 +119,28 @@ export class Problems {
   /** Those that are judged by progress come first. */
   at(node: GraphNode, stats: ResourceStats): readonly Problem[] {
     const standing = this.#standingAt(node, stats);
-    if (this.#findings.size + this.#resting.size === 0) return standing;
-    const subjects = this.#subjectsOf(node);
     const carriers = new Set(node.edges.flatMap(({ from, carrier }) => (from === node && carrier) || []));
+    const ofCarriers = [...carriers].flatMap((carrier) =>
+      this.ofCarrier(carrier).map((one) => ({ ...one, related: { kind: carrier.kind, id: carrier.id } })),
+    );
+    if (this.#findings.size + this.#resting.size === 0) return [...ofCarriers, ...standing];
+    const subjects = this.#subjectsOf(node);
     const isResting = subjects.some((subject) => this.#resting.has(subject));
-    return [
-      ...subjects.flatMap((subject) => this.#about(subject)),
-      ...[...carriers].flatMap((carrier) =>
-        this.ofCarrier(carrier).map((one) => ({ ...one, related: { kind: carrier.kind, id: carrier.id } })),
-      ),
-      ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
-    ];
+    return withLimitsReached(
+      subjects.flatMap((subject) => this.#about(subject, isReachedLimit)),
+      [
+        ...subjects.flatMap((subject) => this.#about(subject, (one) => !isReachedLimit(one))),
+        ...ofCarriers,
+        ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
+      ],
+    );
   }
 
-  /** What has been found about a resource that is an edge of the graph. */
+  /** What is wrong with a resource that is an edge of the graph. */
   ofCarrier(resource: Resource): readonly Problem[] {
-    return this.#about(readerKey(resource));
+    if (routingOf(resource).inactive !== 'unconfirmed') return this.#about(readerKey(resource));
+    const message = `The endpoint of the ${resource.type} '${resource.name}' has not confirmed it, and gets no messages. They are not kept for it.`;
+    return [problem('unconfirmed', message)];
   }
 
   /** Those that belong to no resource of the graph. Those without a channel name users, so they are for administrators. */
@@ -143,9 +151,9 @@ export class Problems {
     ];
   }
 
-  #about(subject: string): readonly Problem[] {
+  #about(subject: string, isWanted: (finding: Finding) => boolean = () => true): readonly Problem[] {
     const { client, parts } = this.#view;
-    const findings = this.#findings.get(subject) ?? [];
+    const findings = (this.#findings.get(subject) ?? []).filter(isWanted);
     return findings.flatMap((finding) => describeFinding(finding, client, parts.clock.now()) ?? []);
   }
 
@@ -223,7 +231,24 @@ export class Problems {
         : problem('dead-letters', `This dead-letter queue ${holds}.`);
     }
     if (ready === 0 || isConsumed || readyMs < ABSENCE_MS_MAX) return undefined;
-    return problem('no-consumer', `It has ${messages(ready)} ready and no consumer.`);
+    return this.#unconsumed(resource, stats);
+  }
+
+  #unconsumed(
+    resource: Resource | undefined,
+    { ready = 0, oldestAgeMs = 0, inRate = 0 }: ResourceStats,
+  ): Problem | undefined {
+    const queue = resource && this.#view.parts.broker.queueStats(resource.channel, true);
+    const forecast =
+      queue && lossWithoutConsumer(queue.settings, { ready, ageMs: oldestAgeMs, perSecond: inRate });
+    // Nobody is expected to read a queue in which messages have only been set aside.
+    if (forecast === undefined && queue?.movedIn !== undefined && queue.sent + queue.delivered === 0)
+      return undefined;
+    return {
+      code: 'no-consumer',
+      message: `It has ${messages(ready)} ready and no consumer.${warningOf(forecast)}`,
+      advice: STANDING['no-consumer'].advice + reprieveOf(forecast),
+    };
   }
 }
 

@@ -3,7 +3,8 @@ import { inSlices } from '../../base/slices.ts';
 import { showsChannel } from '../../connectors/kit/resources/resource-manager.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
-import { STANDING, WATCHED } from '../problems/codes.ts';
+import { STANDING } from '../problems/codes.ts';
+import { urgencyOf } from '../problems/list.ts';
 import { Graph, isInternalSubscription, nodeIdOf, type Edge, type GraphNode } from './graph.ts';
 import { Paths } from './paths.ts';
 import { Problems } from './problems.ts';
@@ -137,12 +138,12 @@ interface Wanted {
   readonly onlyProblems: boolean;
 }
 
-/** The order of the nodes in a map that cannot show all. */
-const RANKS = { stuck: 0, problem: 1, linked: 2, busy: 3, other: 4 } as const;
+/** The order of the nodes in a map that cannot show all. Urgent problems have ranks below `problem`. */
+const RANKS = { problem: 0, linked: 1, busy: 2, other: 3 } as const;
 
 function rankOf(node: GraphNode, stats: ResourceStats, problems: Problems): number {
   const [first] = problems.at(node, stats);
-  if (first !== undefined) return first.code in WATCHED ? RANKS.stuck : RANKS.problem;
+  if (first !== undefined) return RANKS.problem - urgencyOf(first.code);
   if (node.edges.length > 0) return RANKS.linked;
   return (stats.inRate ?? 0) > 0 ? RANKS.busy : RANKS.other;
 }

@@ -80,7 +80,6 @@ function Messages({ messages }: { readonly messages: readonly NumberedMessage[] 
       show: (one) => (
         <BodyButton
           body={one.note === undefined ? one.body : '(not read)'}
-          bodyEncoding={one.note === undefined ? one.bodyEncoding : 'text'}
           decoded={one.decoded}
           open={() => setOpened(one)}
         />

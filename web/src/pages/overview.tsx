@@ -76,7 +76,9 @@ export function OverviewPage({ overview }: { readonly overview: Overview }) {
 
 function Backlogs({ resources }: Pick<ResourceList, 'resources'>) {
   if (resources.length === 0) return <FirstMessage title="No queues yet" />;
-  const rows = resources.filter(({ stats }) => (stats.ready ?? stats.lag ?? 0) > 0);
+  const rows = resources.filter(
+    ({ stats }) => (stats.ready ?? stats.lag ?? stats.partitionsWithUnknownLag ?? 0) > 0,
+  );
   if (rows.length === 0)
     return <p class="card-text">No queue has ready messages, and no consumer group lags.</p>;
   return (

@@ -1,14 +1,18 @@
 import { useState } from 'preact/hooks';
 import { api, resourcePath } from '../api/client.ts';
 import type { OffsetReset } from '../api/gen/responses.ts';
-import type { ResourceDetail } from '../api/types.ts';
+import type { ResourceDetail, ResourceList } from '../api/types.ts';
 import { plural } from '../lib/format.ts';
+import { useApi } from '../lib/use-api.ts';
 import { FormDialog } from '../ui/dialog.tsx';
 import { Labelled, TextField } from '../ui/inputs.tsx';
 import { notify } from '../ui/states.tsx';
 import { Table } from '../ui/table.tsx';
 import { countColumn } from './tables.tsx';
 import { usePost } from './use-post.ts';
+
+const TOPIC_KIND = 'kafka-topic';
+const TOPICS_OFFERED = 500;
 
 const TARGETS = {
   earliest: 'The start',
@@ -41,7 +45,7 @@ function Choice(props: {
 
 /** Text that is no number is sent as it is, so that the broker refuses it. */
 function numberOf(text: string): number | string {
-  return /^-?\d+$/.test(text.trim()) ? Number(text) : text;
+  return /^[-+]?\d+$/.test(text.trim()) ? Number(text) : text;
 }
 
 /** The field for the offset, time or shift, if the target needs one. */
@@ -112,7 +116,13 @@ export function ResetDialog({
     const { offsets } = await api<OffsetReset>(path, { body });
     notify(`Reset ${plural(offsets.length, 'offset')}.`);
   };
-  const topics = resource.related.map(({ id, name }) => [id, name] as const);
+  const own = resource.related.map(({ id, name }) => [id, name] as const);
+  // A group without offsets reads no topic that the broker knows of, so it may be given any.
+  const all =
+    useApi<ResourceList>(`resources?kind=${TOPIC_KIND}&max=${TOPICS_OFFERED}`).data?.resources ?? [];
+  const others = all
+    .filter(({ id }) => !own.some(([one]) => one === id))
+    .map(({ id, name }) => [id, name] as const);
   return (
     <FormDialog
       title={`Reset the offsets of ${resource.name}`}
@@ -131,7 +141,7 @@ export function ResetDialog({
       <ValueField target={target} value={value} set={(text) => setForm({ ...form, value: text })} />
       <Choice
         label="Topic"
-        options={[['', 'All topics of the group'], ...topics]}
+        options={[['', own.length === 0 ? 'Choose a topic' : 'All topics of the group'], ...own, ...others]}
         value={topic}
         set={(one) => setForm({ ...form, topic: one })}
       />

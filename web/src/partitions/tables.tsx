@@ -16,6 +16,19 @@ export function countColumn<Key extends string>(
   return { title, look: 'number', show: (row) => <Figure text={count(row[key])} /> };
 }
 
+interface Lag {
+  readonly lag?: number | undefined;
+  readonly partitionsWithUnknownLag?: number | undefined;
+}
+
+/** A group's lag is unknown where it has not committed. */
+export function lagText({ lag, partitionsWithUnknownLag }: Lag): string {
+  if (lag === undefined) return 'Unknown';
+  return partitionsWithUnknownLag === undefined ? count(lag) : `At least ${count(lag)}`;
+}
+
+const LAG: Column<Lag> = { title: 'Lag', look: 'number', show: (row) => <Figure text={lagText(row)} /> };
+
 function TableCard<Row>(props: {
   readonly title: string;
   readonly rows: readonly Row[] | undefined;
@@ -45,7 +58,7 @@ export function TopicTables({ resource: { kind, id, partitions, readers } }: Pro
         columns={[
           { title: 'Group', look: 'main', show: (row) => <a href={linkTo(row.kind, row.id)}>{row.name}</a> },
           countColumn('Members', 'consumers'),
-          countColumn('Lag', 'lag'),
+          LAG,
         ]}
       />
       <TableCard
@@ -134,7 +147,7 @@ function OffsetTable({ resource }: Props) {
         { title: 'Partition', look: 'number', show: (row) => row.partition },
         countColumn(isShared ? 'Start' : 'Committed', 'committed'),
         countColumn('End', 'end'),
-        countColumn('Lag', 'lag'),
+        LAG,
         {
           title: isShared ? 'Last change' : 'Last commit',
           look: 'minor',

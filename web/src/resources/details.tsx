@@ -7,7 +7,7 @@ import { presentationOf } from '../lib/protocols.ts';
 import { linkTo } from '../lib/route.ts';
 import { useApi } from '../lib/use-api.ts';
 import { stateTitlesOf } from '../messages/terms.ts';
-import { GroupTables, TopicTables } from '../partitions/tables.tsx';
+import { GroupTables, lagText, TopicTables } from '../partitions/tables.tsx';
 import { Chart, CHARTS } from '../ui/chart.tsx';
 import { Copyable, JsonText } from '../ui/code.tsx';
 import { Card, Facts, TypeMark } from '../ui/layout.tsx';
@@ -135,7 +135,7 @@ function GroupFigures({ resource }: { readonly resource: ResourceDetail }) {
         entries={[
           ['State', resource.state],
           ['Members', count(stats.consumers)],
-          ['Lag', count(stats.lag)],
+          ['Lag', lagText(stats)],
         ]}
       />
       <GroupTables resource={resource} />

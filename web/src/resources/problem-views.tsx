@@ -1,4 +1,5 @@
 // How the front page, the lists, the map and a resource's page show problems.
+import { useState } from 'preact/hooks';
 import type { Problem, ProblemList, Resource } from '../api/types.ts';
 import { nameOf, plural } from '../lib/format.ts';
 import { linkTo } from '../lib/route.ts';
@@ -10,9 +11,9 @@ import type { Column } from '../ui/table.tsx';
 import { ProblemAdvice } from './problem-advice.tsx';
 
 const EVERY_MS = 5_000;
-const RESOURCES_READ = 50;
+const RESOURCES_READ = 200;
 const RESOURCES_SHOWN = 5;
-/** Of one resource on the front page, so that a group with many blocked partitions hides no other resource. */
+/** Of one resource on the front page, so that a queue with many blocked groups hides no other resource. */
 const PROBLEMS_SHOWN = 2;
 
 type Listed = ProblemList['problems'][number];
@@ -99,6 +100,7 @@ function ResourceItem({
 }
 
 function ProblemItems({ problems, truncated, isComplete }: ProblemList) {
+  const [showsAll, setShowsAll] = useState(false);
   const all = [...Map.groupBy(problems, ({ resource: { kind, id, name } }) => `${kind}:${id ?? name}`)];
   return (
     <ul class="problems">
@@ -108,18 +110,18 @@ function ProblemItems({ problems, truncated, isComplete }: ProblemList) {
         </li>
       )}
       {all
-        .slice(0, RESOURCES_SHOWN)
+        .slice(0, showsAll ? all.length : RESOURCES_SHOWN)
         .map(
           ([key, some]) => some[0] && <ResourceItem key={key} resource={some[0].resource} problems={some} />,
         )}
       {all.length > RESOURCES_SHOWN && (
         <li>
-          <a href="#/topology?view=list">
-            {truncated && 'At least '}
-            {plural(all.length - RESOURCES_SHOWN, 'more resource')} to check
-          </a>
+          <button type="button" class="small" aria-expanded={showsAll} onClick={() => setShowsAll(!showsAll)}>
+            {showsAll ? 'Show fewer' : `Show ${plural(all.length - RESOURCES_SHOWN, 'more resource')}`}
+          </button>
         </li>
       )}
+      {truncated && showsAll && <li>More resources have problems than are shown.</li>}
       {!isComplete && (
         <li>
           <Icon name="warning" /> A node has not answered. There may be problems that are not shown.

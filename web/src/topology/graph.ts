@@ -119,9 +119,19 @@ export function flowOf({ rate: perSecond = 0, backlog = 0 }: TopologyEdge): stri
 /** A node's backlog and rate in a few characters. */
 export function figuresOf({
   missing,
-  stats: { ready, blocked = 0, inFlight = 0, delayed = 0, lag, inRate = 0, deadLetters = 0 },
+  stats: {
+    ready,
+    blocked = 0,
+    inFlight = 0,
+    delayed = 0,
+    lag,
+    partitionsWithUnknownLag,
+    inRate = 0,
+    deadLetters = 0,
+  },
 }: TopologyNode): string {
-  if (lag !== undefined) return `lag ${compact(lag)}`;
+  if (lag !== undefined) return `lag ${partitionsWithUnknownLag === undefined ? '' : '≥ '}${compact(lag)}`;
+  if (partitionsWithUnknownLag !== undefined) return 'lag unknown';
   if (missing) return 'does not exist';
   if (deadLetters > 0) return `${compact((ready ?? 0) + inFlight + delayed)} + ${compact(deadLetters)} dead`;
   if (blocked > 0)

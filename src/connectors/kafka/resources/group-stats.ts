@@ -1,5 +1,6 @@
 import type { RegistryView } from '../../../core/registry/types.ts';
 import { CONSUMER, type StoredMember } from '../groups/classic/member.ts';
+import type { StoredMember as ConsumerMember } from '../groups/consumer/member.ts';
 import { keyPrefixOf, OFFSETS_KIND, offsetsOfGroup, type CommittedOffset } from '../groups/offsets.ts';
 import { GROUP_KIND, storedGroup, type GroupRecord, type StoredGroup } from '../groups/stored-groups.ts';
 import { decodeAssignment } from '../wire/consumer-protocol.ts';
@@ -68,8 +69,13 @@ export function shareGroupsIn(registry: RegistryView, onlyId: string | undefined
   return entries.flatMap(({ key, value }) => (value.type === 'share' ? readGroupStats(registry, key) : []));
 }
 
-/** The topics of a classic group that has not committed yet. */
+/** The topics that the members read, whether or not they have committed. */
 function assignedTopics({ record, members }: StoredGroup): string[] {
+  if (record.type === 'consumer')
+    return (members as readonly ConsumerMember[]).flatMap(({ profile }) => [
+      ...profile.topicNames,
+      ...profile.regexTopics,
+    ]);
   if (record.type !== 'classic' || record.protocolType !== CONSUMER) return [];
   return (members as readonly StoredMember[]).flatMap(({ assignment }) => {
     try {

@@ -8,13 +8,13 @@ import { lagOf } from '../../kit/resources/partitions.ts';
 import { offsetsOfGroup } from '../groups/offsets.ts';
 import { storedGroup, storedGroupIds } from '../groups/stored-groups.ts';
 import { channelOf } from '../topics/names.ts';
-import { allTopics } from '../topics/topics.ts';
+import { allTopics, findTopic } from '../topics/topics.ts';
 import type { RegistryView } from '../../../core/registry/types.ts';
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { realTime } from '../../../base/clock.ts';
 import { within } from '../../../base/within.ts';
 import { mapInSlices } from '../session/lists.ts';
-import { shareGroupsIn, withShareOffsets, type GroupStats } from './group-stats.ts';
+import { readGroupStats, shareGroupsIn, withShareOffsets, type GroupStats } from './group-stats.ts';
 
 /** Each metric has at most this many series: those with the highest values. */
 const SERIES_MAX = 1_000;
@@ -50,8 +50,24 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
   await within(realTime(clock), SHARE_WAIT_MS, asking);
   const offsetsOf = (registry: RegistryView, group: string): GroupStats['offsets'] =>
     shared.get(group)?.offsets ?? offsetsOfGroup(registry, group);
+  const uncommittedLogs = (registry: RegistryView, group: string): ChannelName[] => {
+    const offsets = offsetsOf(registry, group);
+    const committed = new Set(offsets.map(({ topic, partition }) => channelOf(topic, partition)));
+    const names = new Set([
+      ...offsets.map(({ topic }) => topic),
+      ...readGroupStats(registry, group).assignedTopics,
+    ]);
+    return [...names]
+      .flatMap((name) =>
+        Array.from({ length: findTopic(broker.registry, name)?.partitions ?? 0 }, (_, i) =>
+          channelOf(name, i),
+        ),
+      )
+      .filter((log) => !committed.has(log));
+  };
   await inSlices(topics.length > 0 ? [] : groups, ({ group, registry }) => {
     for (const { topic, partition } of offsetsOf(registry, group)) read.add(channelOf(topic, partition));
+    for (const log of uncommittedLogs(registry, group)) read.add(log);
   });
   if (slice.isSpent()) await slice.next();
   // While a partition has no leader, its last known stats are better than a failed scrape.
@@ -75,7 +91,12 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
       })),
     );
     for (const lag of lags) samples.partitionLag.push(lag);
-    samples.groupLag.push({ labels: { group }, value: sum(lags.map(({ value }) => value)) });
+    const value = sum(lags.map((one) => one.value));
+    // Records without a commit may be unread, so a lag of 0 would claim too much.
+    const others = value > 0 ? [] : uncommittedLogs(registry, group);
+    const isKnown =
+      lags.length + others.length > 0 && others.every((log) => lagOf(0, broker.logStats(log)) === 0);
+    if (isKnown) samples.groupLag.push({ labels: { group }, value });
     samples.members.push({ labels: { group }, value: storedGroup(registry, group).members.length });
   }
   return samples;
@@ -92,11 +113,13 @@ export async function lagMetrics(sources: Sources, seriesMax = SERIES_MAX): Prom
   });
   const groupLag = gauge(
     'group_lag',
-    `Lag of a consumer group over all its partitions, for the ${seriesMax} groups with the most.`,
+    `Lag of a consumer group over all its partitions, for the ${seriesMax} groups with the most. Partitions without a commit are left out, and so is a sum of 0 if they have records.`,
     samples.groupLag,
   );
   const shown = new Set(groupLag.samples.map(({ labels }) => labels?.['group']));
-  const members = samples.members.filter(({ labels }) => shown.has(labels?.['group']));
+  const isShown = ({ labels }: MetricSample): number => Number(shown.has(labels?.['group']));
+  // A group whose lag is unknown has members too.
+  const members = samples.members.toSorted((a, b) => isShown(b) - isShown(a)).slice(0, seriesMax);
   return [
     gauge(
       'partition_lag',

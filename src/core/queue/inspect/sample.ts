@@ -74,12 +74,9 @@ export class LiveQueueSample implements QueueSample {
     this.lastReceiveAt = queue.lastReceiveAt;
     if (this.ready + this.delayed + this.inFlight === 0) return;
     const leased = queue.inFlight.sample(EXAMINED_MAX);
-    const slots = [...leased, ...this.#retries()];
+    const slots = [...leased, ...this.#retries(), ...this.#returnedFronts()];
     this.holdings = this.#holdingsAmong(leased);
     if (queue.members.size > 1) this.groupHeads = this.#groupHeadsAmong(slots);
-    // A message that crashes its consumer spends most of its time at the front, waiting for the next consumer.
-    const { head = -1 } = queue.base.lists.find((list) => list.head >= 0) ?? {};
-    if (head >= 0 && core.queues.table.count(head) > 0) slots.push(head);
     this.#countDeliveries(slots);
   }
 
@@ -123,6 +120,17 @@ export class LiveQueueSample implements QueueSample {
 
   oldestEnqueuedAt(): number {
     return oldestEnqueuedAt(this.#queue, this.#core.queues.table);
+  }
+
+  /** The first ready message of the queue and of its oldest groups, if it has been delivered. It may wait there for the next consumer. */
+  #returnedFronts(): number[] {
+    const { table } = this.#core.queues;
+    const fronts: number[] = [];
+    for (const { front } of this.#queue.members
+      .values()
+      .take(this.#queue.returned === 0 ? 1 : GROUP_HEADS_MAX))
+      if (front >= 0 && table.count(front) > 0) fronts.push(front);
+    return fronts;
   }
 
   /** The delayed messages that have been delivered, and will be again. */
@@ -197,7 +205,7 @@ export class LiveQueueSample implements QueueSample {
       .slice(0, GROUP_HEADS_MAX)
       .map(([{ ready, inFlight, held, lock }, slot]) => ({
         message: this.#messageAt(slot),
-        waiting: ready + Math.max(inFlight + held - 1, 0),
+        waiting: lock !== undefined && inFlight + held === 0 ? ready : ready + inFlight + held - 1,
         lockEndsAt: lock?.endsAt,
       }));
   }

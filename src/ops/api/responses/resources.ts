@@ -37,6 +37,10 @@ export const Definition = v.pipe(
   v.examples([{ name: 'orders', attributes: { VisibilityTimeout: 60 } }]),
 );
 
+const UNKNOWN_LAGS = v.optional(
+  integer('The partitions that have records and no commit. `lag` leaves them out. Absent: none.'),
+);
+
 export const ResourceStats = object(
   {
     ready: v.optional(integer()),
@@ -64,8 +68,11 @@ export const ResourceStats = object(
     bytes: v.optional(integer()),
     partitions: v.optional(integer('Of a topic that has partitions. Its other figures are sums over them.')),
     lag: v.optional(
-      integer('Of a reader: the offsets that it is behind, over the partitions where it has committed.'),
+      integer(
+        'Of a reader: the offsets that it is behind, over the partitions where it has committed. Absent if it is unknown.',
+      ),
     ),
+    partitionsWithUnknownLag: UNKNOWN_LAGS,
     backlog: v.optional(integer('Of a route: the messages that it has yet to take to its target.')),
     consumers: v.optional(integer('Consumers and waiting receives, or the members of a reader.')),
     oldestAgeMs: v.optional(number('The age of the oldest ready or in-flight message; 0 if there is none.')),
@@ -181,7 +188,8 @@ const PARTITION_DETAILS = {
       object({
         ...KEY,
         ...NAMES,
-        lag: v.optional(integer('In this topic.')),
+        lag: v.optional(integer('In this topic. Absent if it is unknown.')),
+        partitionsWithUnknownLag: UNKNOWN_LAGS,
         consumers: integer('Its members.'),
       }),
       'Of such a topic: the readers that have offsets or assignments in it.',

@@ -75,7 +75,9 @@ class FailingQueue implements QueueJudge<Facts> {
 
   judge(moment: QueueMoment): readonly Facts[] {
     const { now, queue, before, returns } = moment;
-    if (queue.acknowledged + queue.deadLettered !== before.acknowledged + before.deadLettered) {
+    const { mostDelivered, repeated, inFlight, ready, delayed } = queue;
+    const hasProgress = queue.acknowledged + queue.deadLettered !== before.acknowledged + before.deadLettered;
+    if (hasProgress || ready + delayed + inFlight === 0) {
       this.#failures = this.#found = undefined;
       return [];
     }
@@ -83,7 +85,6 @@ class FailingQueue implements QueueJudge<Facts> {
       this.#failures = this.#failures?.note(returns.count, now) ?? new Failures(returns.count, now);
     const failures = this.#failures;
     if (failures?.isProblem(now) !== true) return [];
-    const { mostDelivered, repeated, inFlight, ready, delayed } = queue;
     const { deliveries = 0 } = mostDelivered ?? {};
     const hasSeveral = repeated > 1 || (failures.count > deliveries && deliveries < DELIVERIES_COUNTED_MAX);
     if (returns.count > 0)

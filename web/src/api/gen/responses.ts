@@ -175,7 +175,8 @@ export type CaptureList = {
     readonly id: string;
     /** The protocol's term, such as `SQS queue`. */ readonly type: string;
     readonly name: string;
-    /** In this topic. */ readonly lag?: number;
+    /** In this topic. Absent if it is unknown. */ readonly lag?: number;
+    /** The partitions that have records and no commit. `lag` leaves them out. Absent: none. */ readonly partitionsWithUnknownLag?: number;
     /** Its members. */ readonly consumers: number;
   }>;
   /** Of a reader whose connector runs: its state, in the protocol's words. */ readonly state?: string;
@@ -1044,7 +1045,8 @@ export type ResourceDetail = {
     readonly id: string;
     /** The protocol's term, such as `SQS queue`. */ readonly type: string;
     readonly name: string;
-    /** In this topic. */ readonly lag?: number;
+    /** In this topic. Absent if it is unknown. */ readonly lag?: number;
+    /** The partitions that have records and no commit. `lag` leaves them out. Absent: none. */ readonly partitionsWithUnknownLag?: number;
     /** Its members. */ readonly consumers: number;
   }>;
   /** Of a reader whose connector runs: its state, in the protocol's words. */ readonly state?: string;
@@ -1164,7 +1166,8 @@ export type ResourceSearchPage = {
   /** The events that a log keeps. */ readonly events?: number;
   readonly bytes?: number;
   /** Of a topic that has partitions. Its other figures are sums over them. */ readonly partitions?: number;
-  /** Of a reader: the offsets that it is behind, over the partitions where it has committed. */ readonly lag?: number;
+  /** Of a reader: the offsets that it is behind, over the partitions where it has committed. Absent if it is unknown. */ readonly lag?: number;
+  /** The partitions that have records and no commit. `lag` leaves them out. Absent: none. */ readonly partitionsWithUnknownLag?: number;
   /** Of a route: the messages that it has yet to take to its target. */ readonly backlog?: number;
   /** Consumers and waiting receives, or the members of a reader. */ readonly consumers?: number;
   /** The age of the oldest ready or in-flight message; 0 if there is none. */ readonly oldestAgeMs?: number;
