@@ -8,6 +8,8 @@ function files(folder: string, names: readonly string[]): string[] {
 /** These run through the node that leads no partition. */
 export const SHORT_RUN = [
   ...files('clients/cross-protocol', [
+    'actions/dry-runs',
+    'actions/removals',
     'admin/delete-if-empty',
     'any-to-any',
     'problems/timer',

@@ -2,10 +2,11 @@
 import { describe, expect, it } from 'vitest';
 import type { Json } from '../../../../src/ops/api/responses/json.ts';
 import { useServer } from '../../../support/broker/server.ts';
+import { thinned } from '../../../support/harness/switches.ts';
 import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
 import { filledIn, useHook } from './hook.ts';
 import { SAMPLES } from './samples.ts';
-import { act, dryRun, tryThenAct } from './reports.ts';
+import { act, dryRun, tryThenAct, type Report } from './reports.ts';
 
 const server = useServer({ config: { store: { engine: 'memory' } } });
 const hook = useHook();
@@ -38,6 +39,7 @@ describe.each(Object.entries(SAMPLES))('%s', (kind, sample) => {
   const named = <T>(value: T): T => filledIn(value, kind, hook());
   const look = async (id: string): Promise<unknown> =>
     withoutEmpty((await api().get(kind, id))['definition']);
+  const tried = thinned(Object.keys(values), 4);
   let id: string;
 
   it('is created once, and a second creation is refused or says that it exists', async () => {
@@ -65,8 +67,11 @@ describe.each(Object.entries(SAMPLES))('%s', (kind, sample) => {
       .fields.find(({ path }) => path.join('.') === key)!;
     const update = (given: unknown) =>
       ({ action: 'update', kind, id, definition: nested(field.path, given) }) as const;
+    // The dry run of an update is the same code for every field.
+    const run = (given: unknown): Promise<Report> =>
+      tried.includes(key) ? tryThenAct(api(), update(given), () => look(id)) : act(api(), update(given));
     const original = await look(id);
-    const set = await tryThenAct(api(), update(value), () => look(id));
+    const set = await run(value);
     expect(set.outcome).toBe('changed');
     expect(set.changes.map((change) => change.field)).toContainEqual(expect.stringContaining(key));
     expect(await look(id)).not.toEqual(original);
@@ -77,11 +82,11 @@ describe.each(Object.entries(SAMPLES))('%s', (kind, sample) => {
     }
     if (field.type === 'map') {
       const [[first, old], second] = Object.entries(value as object) as [[string, string], [string, string]];
-      const { changes } = await tryThenAct(api(), update({ [first]: null }), () => look(id));
+      const { changes } = await run({ [first]: null });
       expect(changes).toEqual([{ field: `${key}.${first}`, from: old }]);
       expect(await look(id)).toMatchObject(nested(field.path, Object.fromEntries([second])));
     }
-    expect((await tryThenAct(api(), update(null), () => look(id))).outcome).toBe('changed');
+    expect((await run(null)).outcome).toBe('changed');
     expect(await look(id)).toEqual(original);
   });
 });
