@@ -4,6 +4,7 @@ import { inSlices } from '../../base/slices.ts';
 import type { Connector } from '../../connectors/kit/connector.ts';
 import type { Broker } from '../../core/broker-api.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
+import type { MessageEvents } from '../../core/ports/observer.ts';
 import type { Placement } from '../../core/ports/placement.ts';
 import type { QueueStats, StateQueueTest } from '../../core/queue-stats-types.ts';
 import {
@@ -33,6 +34,7 @@ export interface HistoryParts {
   readonly placement: Placement;
   readonly connectors: readonly Connector[];
   readonly routes?: Pick<Connector, 'takePublishCounts'>;
+  readonly events?: Pick<MessageEvents, 'viewOf'>;
   readonly holdsState?: StateQueueTest;
   /** Gets the stats of each queue that this node leads, in every round. */
   readonly onQueue?: (stats: QueueStats) => void;
@@ -237,7 +239,7 @@ export class History {
   }
 
   #sampleLog(round: Round, name: ChannelName): void {
-    const { broker, placement } = this.#parts;
+    const { broker, placement, events } = this.#parts;
     round.channels++;
     if (!placement.owns({ log: name })) return;
     const { lastSequence = 0, settings } = broker.logStats(name) ?? {};
@@ -250,7 +252,9 @@ export class History {
       const whole = settings.partOf ?? name;
       round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);
     }
-    const sample = { ...EMPTY_SAMPLE, inRate, logRate: inRate };
+    // A topic's messages are counted in the queues of its subscriptions.
+    const logRate = inRate > 0 && events?.viewOf(name).hasTopics === true ? 0 : inRate;
+    const sample = { ...EMPTY_SAMPLE, inRate, logRate };
     this.#record(round, series, `log:${name}`, sample);
     if (round.records) round.total = addToTotal(round.total, 'log', sample);
   }

@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import type { Steps } from '../../base/slices.ts';
 import { bufferOf } from '../../base/bytes.ts';
 import { parseExactJson, stringifyExactJson } from '../../base/exact-json.ts';
+import { ESCAPE_LENGTH_MAX, withoutJsonEscapes } from '../../base/json-escapes.ts';
 import { textFinder } from '../../base/text-search.ts';
 import type { BodyDecoder, EncodedBody } from '../../connectors/kit/decoding/body-decoder.ts';
 import type { ShownMessage } from '../../connectors/kit/resources/message-format.ts';
@@ -105,18 +106,21 @@ function attributesTest(wanted: readonly (readonly [string, string])[]): Test {
 function textTest(text: string): Test {
   const needle = foldCase(text);
   const find = textFinder(needle);
-  // Pieces overlap by the needle's length. They are at least as long, so that the overlap at most doubles the work.
-  const pieceBytes = Math.max(PIECE_BYTES, needle.length);
+  // Python, PHP, Go and .NET escape ordinary characters in their JSON, each in its own way.
+  const has = (part: string): boolean =>
+    find(foldCase(part)) >= 0 || (part.includes('\\') && find(foldCase(withoutJsonEscapes(part))) >= 0);
+  // Pieces overlap by the escaped needle's length. They are at least as long, so that the overlap at most doubles the work.
+  const overlapLength = needle.length * ESCAPE_LENGTH_MAX;
+  const pieceBytes = Math.max(PIECE_BYTES, overlapLength);
   function* isIn(bytes: Buffer): Steps<boolean> {
     const decoder = new StringDecoder();
     let overlap = '';
     for (let at = 0; at < bytes.length; at += pieceBytes) {
       yield;
       const piece = bytes.subarray(at, at + pieceBytes);
-      const window =
-        overlap + foldCase(at + pieceBytes < bytes.length ? decoder.write(piece) : decoder.end(piece));
-      if (find(window) >= 0) return true;
-      overlap = window.slice(-needle.length);
+      const window = overlap + (at + pieceBytes < bytes.length ? decoder.write(piece) : decoder.end(piece));
+      if (has(window)) return true;
+      overlap = window.slice(-overlapLength);
     }
     return false;
   }
@@ -129,7 +133,7 @@ function textTest(text: string): Test {
     for (const one of [messageId, groupId, decodedKey?.text, ...searchTexts, ...attributes.values()]) {
       if (one === undefined) continue;
       yield;
-      if (one.length > PIECE_BYTES ? yield* isIn(Buffer.from(one)) : find(foldCase(one)) >= 0) return true;
+      if (one.length > PIECE_BYTES ? yield* isIn(Buffer.from(one)) : has(one)) return true;
     }
     return yield* isIn(body);
   };

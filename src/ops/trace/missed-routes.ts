@@ -25,6 +25,24 @@ export function missedEvents(published: TraceEntry, routes: readonly MissedRoute
   }));
 }
 
+/** Returns `MissedRoutes.read` for one question, with a cache and a limit on its work. */
+export function missedRouteReader(): (
+  missed: MissedRoutes,
+  ...question: Parameters<MissedRoutes['read']>
+) => readonly MissedRoute[] {
+  const known = new Map<MissedRoutes, Map<string, readonly MissedRoute[]>>();
+  let compared = 0;
+  return (missed, key, isTarget) => {
+    let routes = known.get(missed)?.get(key);
+    if (routes === undefined && compared < COMPARED_MAX) {
+      compared += PUBLISH_COST + missed.size;
+      routes = missed.read(key, isTarget);
+      known.getOrInsertComputed(missed, () => new Map<string, readonly MissedRoute[]>()).set(key, routes);
+    }
+    return routes ?? [];
+  };
+}
+
 /** Like the store's `select`, with the missed routes of each publish. `isTarget` also finds those of publishes that do not match. */
 export function selectWithMisses(
   store: TraceStore,
@@ -36,24 +54,19 @@ export function selectWithMisses(
   },
 ): TracedEvent[] {
   const { matches, isTarget, max, from = 0 } = question;
-  const known = new Map<MissedRoutes, Map<string, readonly MissedRoute[]>>();
-  let compared = 0;
-  const routesOf = (missed: MissedRoutes, key: string, isMatch: boolean): readonly MissedRoute[] => {
-    let routes = known.get(missed)?.get(key);
-    if (routes === undefined && compared < COMPARED_MAX) {
-      compared += PUBLISH_COST + missed.size;
-      routes = missed.read(key, isMatch ? undefined : isTarget);
-      known.getOrInsertComputed(missed, () => new Map<string, readonly MissedRoute[]>()).set(key, routes);
-    }
-    return routes ?? [];
-  };
+  const routesOf = missedRouteReader();
   const found: TracedEvent[] = [];
   const oldest = Math.max(from, store.first);
   for (let sequence = store.next - 1; sequence >= oldest && found.length < max; sequence--) {
     const entry = store.at(sequence) as TraceEntry;
     const isMatch = matches(entry);
     if (entry.missed !== undefined && (isMatch || isTarget !== undefined))
-      found.push(...missedEvents(entry, routesOf(entry.missed, entry.routingKey ?? '', isMatch)).reverse());
+      found.push(
+        ...missedEvents(
+          entry,
+          routesOf(entry.missed, entry.routingKey ?? '', isMatch ? undefined : isTarget),
+        ).reverse(),
+      );
     if (isMatch) found.push({ ...eventOf(entry), clues: cluesOf(entry, store) });
   }
   return found.slice(0, max).reverse();

@@ -1,12 +1,14 @@
 import { gzipSync } from 'node:zlib';
 import { connect } from 'amqplib';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import type { RunningBroker } from '../../../src/app/start.ts';
 import { SystemClock } from '../../../src/base/clock.ts';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
 import { runCli } from '../../support/broker/cli.ts';
 import { urlOf, useServer } from '../../support/broker/server.ts';
 import { SdkClients } from '../../support/protocol-helpers/sdk-clients.ts';
+import { amqp } from '../../support/uniform-clients/amqp.ts';
+import { native } from '../../support/uniform-clients/native.ts';
 import { queueArn } from '../aws/sns-rig.ts';
 import { right, useRuledServer } from '../security/policy-cases.ts';
 
@@ -16,6 +18,7 @@ async function search(running: RunningBroker, query: string, clientId = 'somebod
   });
   return (await answer.json()) as Json<'Trace'>;
 }
+const topicArn = (name: string): string => `arn:aws:sns:us-east-1:000000000000:${name}`;
 const previews = ({ messages }: Json<'Trace'>) => messages?.map(({ preview }) => preview?.text).sort();
 
 describe('a broker that keeps the content of traced messages', () => {
@@ -61,7 +64,7 @@ describe('a broker that keeps the content of traced messages', () => {
     ['problems=true', ['lost', US]],
     ['problems=true&text=K-10', [US]],
     ['problems=true&channel=amqp.*', ['lost']],
-    ['text=K-10&channel=sqs.eu', [EU]],
+    ['text=K-10&channel=sqs.eu', [EU, US]],
   ])('answers %s', async (query, expected) => {
     const answer = await search(server(), query);
     expect(previews(answer)).toEqual(expected);
@@ -252,4 +255,75 @@ describe('a search under access rules', () => {
     expect(answer.waiting).toMatchObject([{ code: 'in-flight' }]);
     expect(JSON.stringify(answer)).not.toContain('127.0.0.1');
   });
+});
+
+describe('a search', () => {
+  const server = useServer({ config: { trace: { enable: true, content: true } } });
+  const found = async (query: string) => (await search(server(), query)).messages?.length;
+  const open = (): SdkClients => {
+    const sdk = new SdkClients(server());
+    onTestFinished(() => sdk.close());
+    return sdk;
+  };
+
+  it('with the name of a queue finds what its filter or its binding has kept out', async () => {
+    const sdk = open();
+    await sdk.snsTopic('audit', { subscription: { FilterPolicy: '{"region":["eu"]}' } });
+    await sdk.topics.publish(topicArn('audit'), 'A-101', {
+      MessageAttributes: { region: { DataType: 'Binary', BinaryValue: Buffer.from('eu') } },
+    });
+    const { messages } = await search(server(), 'text=A-101&channel=*audit-inbox*');
+    expect(messages?.[0]?.outcome.reason).toContain('the message has region as a Binary attribute');
+
+    const connection = await connect(`amqp://127.0.0.1:${server().address('amqp').port}`);
+    onTestFinished(() => connection.close());
+    const channel = await connection.createConfirmChannel();
+    await channel.assertQueue('us-audit');
+    await channel.assertQueue('unbound');
+    await channel.bindQueue('us-audit', 'amq.direct', 'us');
+    channel.publish('amq.direct', 'eu', Buffer.from('A-102'));
+    await channel.waitForConfirms();
+    expect(await found('text=A-102&channel=*us-audit*')).toBe(1);
+    expect(await found('text=A-102&channel=*us-audit*&problems=true')).toBe(1);
+    expect(await found('text=A-102&channel=*unbound*')).toBe(0);
+    expect(await found('text=A-101&channel=*us-audit*')).toBe(0);
+  });
+
+  it('reads through the escapes of JSON, and the texts for each protocol', async () => {
+    const sdk = open();
+    await sdk.snsTopic('shop', { subscription: { FilterPolicy: '{"region":["eu"]}' } });
+    const escaped = String.raw`{"order":"B\u00dc-1","path":"2027\/55","smile":"\ud83d\ude00"}`;
+    await sdk.topics.publish(topicArn('shop'), escaped);
+    for (const text of ['bü-1', '2027/55', '😀', String.raw`B\u00dc`])
+      expect(await found(`text=${encodeURIComponent(text)}`), text).toBe(1);
+    await sdk.topics.publish(topicArn('shop'), '{"default":"none","sqs":"C-303"}', {
+      MessageStructure: 'json',
+    });
+    expect(await found('text=C-303')).toBe(1);
+  });
+});
+
+describe('a message whose consumer leaves without settling it', () => {
+  const server = useServer({ config: { trace: { enable: true, content: true } } });
+
+  it.each([native, amqp].map((one) => [one.name, one] as const))(
+    'is not shown as nacked by that %s consumer',
+    async (name, protocol) => {
+      const client = await protocol.connect({ port: (listener) => server().address(listener).port });
+      onTestFinished(() => client.cut());
+      await client.create(name);
+      await client.send(name, [{ body: `left-${name}` }]);
+      const consumer = await client.consume(name);
+      await consumer.release(await consumer.take(1, 20_000));
+      expect(await consumer.take(1, 20_000)).toHaveLength(1);
+      await client.close();
+      const returns = async () =>
+        (await search(server(), `text=left-${name}`)).events.filter(({ event }) => event === 'nacked');
+      await expect.poll(returns).toHaveLength(2);
+      const [asked, left] = await returns();
+      expect(asked).toHaveProperty('consumer');
+      expect(left).not.toHaveProperty('consumer');
+      expect(left?.reason).toMatch(/^the broker requeued it, because its consumer closed/);
+    },
+  );
 });

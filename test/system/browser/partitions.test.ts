@@ -98,13 +98,27 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     await expectAccessible();
   });
 
+  it('searches more records than one request examines, and marks a binary value', async () => {
+    await api.topic('long');
+    const wire = await wireOf(server());
+    await produce(wire, 'long', batchOf([{ value: Buffer.from('needle\xff', 'latin1') }]));
+    await produce(wire, 'long', batchOf(Array.from({ length: 10_001 }, () => 'hay')));
+    await go('#/kafka-topic/long?tab=messages&search=needle');
+    await column('Records', 'Value').toEqual([expect.stringMatching(/^base64/)]);
+    await page.getByLabel('From time').fill('2020-01-01T00:00');
+    await page.getByText('Oldest first').waitFor();
+    await page.getByRole('link', { name: /^Messages/ }).click();
+    await expect.poll(() => page.getByLabel('From time').inputValue()).toBe('');
+  });
+
   it('browses records from the newest or from an offset, and sends an exact copy', async () => {
     await fill('carts');
     await go('#/kafka-topic/carts?tab=messages');
     await column('Records', 'Value').toEqual(['tombstone', 'gzip{"total":42}']);
     await page.getByLabel('Partition', { exact: true }).selectOption('1');
-    await page.getByLabel('From offset').fill('0');
-    await page.getByLabel('From offset').blur();
+    await page.getByLabel('From offset').press('ArrowUp');
+    await column('Records', 'Offset').toEqual(['1']);
+    await page.keyboard.press('ArrowDown');
     await column('Records', 'Offset').toEqual(['0', '1']);
     await page.locator('button.preview').first().click();
     expect(await page.getByRole('link', { name: 'Show trace' }).getAttribute('href')).toBe(

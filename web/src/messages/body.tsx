@@ -14,14 +14,16 @@ type Content = Pick<Message, 'body' | 'bodyEncoding' | 'bytes' | 'decoded'>;
 /** The start of a body, decoded if it can be, which opens the whole message. */
 export function BodyButton(props: {
   readonly body: string;
+  readonly bodyEncoding?: Message['bodyEncoding'];
   readonly decoded?: Message['decoded'];
   readonly open: () => void;
 }) {
   const { decoded, open } = props;
-  const text = decoded?.body ?? props.body;
+  const { body: text = '', bodyEncoding } = decoded?.body === undefined ? props : decoded;
   return (
     <button class="preview" onClick={open}>
       {decoded?.body !== undefined && <span class="badge">{decoded.encodings.at(-1)}</span>}
+      {bodyEncoding === 'base64' && <span class="badge">base64</span>}
       <code>{text.trim() === '' ? '(empty)' : shorten(text, PREVIEW_CHARACTERS)}</code>
     </button>
   );

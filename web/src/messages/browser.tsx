@@ -175,8 +175,13 @@ function MessageTable(props: {
     {
       title: 'Body',
       look: 'main',
-      show: ({ body, decoded, ref }) => (
-        <BodyButton body={body} decoded={decoded} open={() => setParams({ message: ref })} />
+      show: ({ body, bodyEncoding, decoded, ref }) => (
+        <BodyButton
+          body={body}
+          bodyEncoding={bodyEncoding}
+          decoded={decoded}
+          open={() => setParams({ message: ref })}
+        />
       ),
     },
     ...groupColumns(messages, kind),

@@ -20,7 +20,7 @@ function EventTable({ events }: { readonly events: readonly LogEvent[] }) {
     {
       title: 'Body',
       look: 'main',
-      show: (event) => <BodyButton body={event.body} decoded={event.decoded} open={() => setOpened(event)} />,
+      show: (event) => <BodyButton {...event} open={() => setOpened(event)} />,
     },
     { title: 'Sequence', look: 'number', show: ({ sequence }) => sequence },
     { title: 'Time', show: ({ storedAt }) => moment(storedAt) },

@@ -80,6 +80,7 @@ function Messages({ messages }: { readonly messages: readonly NumberedMessage[] 
       show: (one) => (
         <BodyButton
           body={one.note === undefined ? one.body : '(not read)'}
+          bodyEncoding={one.note === undefined ? one.bodyEncoding : 'text'}
           decoded={one.decoded}
           open={() => setOpened(one)}
         />

@@ -10,6 +10,11 @@ type Hit = StrictReport['hits'][number];
 
 const EVERY_MS = 5_000;
 
+const ABOUT = {
+  on: 'Strict mode is on. This node still accepts what breaks the rules that --strict leaves out. Name those in STRICT_POINTS to refuse it.',
+  off: 'What this node accepted, and can refuse with --strict or STRICT_POINTS.',
+};
+
 const COLUMNS: readonly Column<Hit>[] = [
   { title: 'Resource', look: 'main', show: ({ resource }) => resource },
   { title: 'First problem', look: 'text', show: ({ problem }) => problem },
@@ -53,10 +58,7 @@ export function StrictPage() {
   const report = useApi<StrictReport>('strict', EVERY_MS);
   return (
     <>
-      <PageHeader
-        title="Strict mode"
-        about="What this node accepted, and can refuse with --strict or STRICT_POINTS."
-      />
+      <PageHeader title="Strict mode" about={report.data && ABOUT[report.data.enabled ? 'on' : 'off']} />
       <Await of={report}>{(loaded) => <Report of={loaded} />}</Await>
     </>
   );

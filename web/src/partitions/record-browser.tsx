@@ -1,6 +1,6 @@
-import { useState } from 'preact/hooks';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { resourcePath } from '../api/client.ts';
-import type { RecordPage, TopicRecord } from '../api/gen/responses.ts';
+import type { TopicRecord } from '../api/gen/responses.ts';
 import type { Pairs, ResourceDetail } from '../api/types.ts';
 import { count, moment, plural, shorten } from '../lib/format.ts';
 import { linkTo, linkWith, setParams } from '../lib/route.ts';
@@ -11,7 +11,7 @@ import { Card } from '../ui/layout.tsx';
 import { Alert, Await, Empty } from '../ui/states.tsx';
 import { PAGE_SIZE, Table, type Column } from '../ui/table.tsx';
 import { RecordDrawer } from './record-drawer.tsx';
-import { usePost } from './use-post.ts';
+import { useRecords, type FoundRecords } from './use-records.ts';
 
 const KEY_CHARACTERS = 40;
 
@@ -21,7 +21,7 @@ interface Props {
   readonly params: Pairs;
 }
 
-function queryOf({ partition = '', offset = '', time = '', search = '', page = '' }: Pairs): object {
+function queryOf({ partition = '', offset = '', time = '', search = '', page = '' }: Pairs) {
   return {
     max: PAGE_SIZE,
     ...(partition !== '' && { partition: Number(partition) }),
@@ -43,16 +43,19 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
             <span class="badge">tombstone</span>
           </button>
         ) : (
-          <BodyButton body={record.body} decoded={record.decoded} open={() => open(record)} />
+          <BodyButton {...record} open={() => open(record)} />
         ),
     },
     {
       title: 'Key',
-      show: ({ key, decoded }) =>
+      show: ({ key, keyEncoding, decoded }) =>
         key === undefined ? (
           <span class="muted">null</span>
         ) : (
-          <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>
+          <>
+            {keyEncoding === 'base64' && decoded?.key === undefined && <span class="badge">base64</span>}{' '}
+            <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>
+          </>
         ),
     },
     { title: 'Partition', look: 'number', show: ({ partition }) => partition },
@@ -68,14 +71,14 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
 
 /** The committed records of a topic with partitions: the newest first, or those from an offset or a time on. */
 export function RecordBrowser({ topic, params }: Props) {
-  const loaded = usePost<RecordPage>(`${resourcePath(topic)}/records`, queryOf(params));
+  const loaded = useRecords(`${resourcePath(topic)}/records`, queryOf(params));
   const [opened, setOpened] = useState<TopicRecord>();
   const isForward = (params['offset'] ?? params['time']) !== undefined;
   return (
     <Card>
       <Toolbar topic={topic} params={params} refresh={loaded.refresh} />
       <Await of={loaded}>
-        {({ records, more, cursor, examined, partlyDecoded, partlyDecodedReason }) => (
+        {({ records, more, cursor, examined, isSearching, partlyDecoded, partlyDecodedReason }) => (
           <>
             {partlyDecoded !== undefined && (
               <Alert>
@@ -91,22 +94,20 @@ export function RecordBrowser({ topic, params }: Props) {
                 keyOf={(one) => `${one.partition} ${one.offset}`}
               />
             ) : (
-              <Empty icon="search" title="No records">
-                <p>
-                  {examined > 0
-                    ? `None of ${count(examined)} records matches.`
-                    : 'There is no committed record here.'}
-                </p>
-              </Empty>
+              <NoRecords examined={examined} more={more} isSearching={isSearching} />
             )}
             <nav class="card-footer" aria-label="Pages">
-              <span>{isForward ? 'Oldest first' : 'Newest first'}</span>
+              <span>
+                {isForward ? 'Oldest first' : 'Newest first'}
+                {params['search'] !== undefined &&
+                  ` · ${isSearching ? 'Searching, ' : ''}${plural(examined, 'record')} searched`}
+              </span>
               {params['page'] !== undefined && (
                 <a class="button" href={linkWith({ page: '' })}>
                   First page
                 </a>
               )}
-              {more && (
+              {more && !isSearching && (
                 <a class="button" href={linkWith({ page: cursor })}>
                   {isForward ? 'Newer' : 'Older'}
                 </a>
@@ -122,9 +123,36 @@ export function RecordBrowser({ topic, params }: Props) {
   );
 }
 
+function NoRecords({ examined, more, isSearching }: Pick<FoundRecords, 'examined' | 'more' | 'isSearching'>) {
+  if (examined === 0)
+    return (
+      <Empty icon="search" title="No records">
+        <p>There is no committed record here.</p>
+      </Empty>
+    );
+  return (
+    <Empty icon="search" title={isSearching ? 'Searching…' : more ? 'No matches so far' : 'No matches'}>
+      <p>
+        None of {count(examined)} records matches.{more && ' The others have not been searched yet.'}
+      </p>
+    </Empty>
+  );
+}
+
+/** Keeps an input at a parameter of the address. A controlled input would lose what is half typed, and a new one the focus. */
+function useInputShowing(value: string) {
+  const input = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => {
+    if (input.current !== null && input.current.value !== value) input.current.value = value;
+  }, [value]);
+  return input;
+}
+
 function Toolbar({ topic: { partitions = [] }, params, refresh }: Props & { readonly refresh: () => void }) {
   const { partition = '', offset = '', time = '', search = '' } = params;
   const change = (changes: Pairs): void => setParams({ ...changes, page: '' });
+  const offsetInput = useInputShowing(offset);
+  const timeInput = useInputShowing(time);
   const needsPartition = partition === '' && partitions.length > 1;
   return (
     <div class="toolbar">
@@ -149,16 +177,14 @@ function Toolbar({ topic: { partitions = [] }, params, refresh }: Props & { read
           placeholder="From offset"
           title={needsPartition ? 'Choose a partition first.' : undefined}
           disabled={needsPartition}
-          key={offset}
-          defaultValue={offset}
+          ref={offsetInput}
           onChange={(event) => change({ offset: event.currentTarget.value, time: '' })}
         />
         <input
           type="datetime-local"
           aria-label="From time"
           title="From time"
-          key={`time ${time === '' ? offset : ''}`}
-          defaultValue={time}
+          ref={timeInput}
           onChange={(event) => change({ time: event.currentTarget.value, offset: '' })}
         />
         <button onClick={refresh}>

@@ -110,7 +110,7 @@ function resetCommand(define: Define, terminal: Terminal): void {
       timeOption(terminal),
     )
     .option('--shift <count>', 'by this many offsets; a negative number goes back', (text) =>
-      text.startsWith('-') ? -wholeFromZero(text.slice(1)) : wholeFromZero(text),
+      text.startsWith('-') ? -wholeFromZero(text.slice(1)) : wholeFromZero(text.replace(/^\+/, '')),
     )
     .option('--topic <name>', 'only in this topic (default: all in which the group has offsets)')
     .option('--partition <number>', 'only in this partition', wholeFromZero)

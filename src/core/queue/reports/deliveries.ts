@@ -6,7 +6,7 @@ import type { GroupedQueue } from '../state/grouped-queue.ts';
 import { idIn, isReporting, placeOf } from './reporting.ts';
 import type { Tracked } from '../state/tracked-messages.ts';
 import { storedContentOf } from './stored-content.ts';
-import { counts } from '../../lease-ends.ts';
+import { type LeaseEndCause, counts } from '../../lease-ends.ts';
 
 /** Reports a message that has just been leased. One that needs no acknowledgement is reported as `acked` too. */
 export function reportDelivered(
@@ -73,6 +73,8 @@ export function reportLeasesEnded(
     readonly event: EventDraft['event'];
     readonly report?: SettleReport | undefined;
     readonly delayMs?: number | undefined;
+    /** The broker has ended the leases, so the events must not name the consumer as the one who did. */
+    readonly isByBroker?: boolean;
     /** Leaves out the leases of intermediaries, which no consumer has seen. */
     readonly onlyDelivered?: boolean;
   },
@@ -93,7 +95,7 @@ export function reportLeasesEnded(
     event.delayMs = end.delayMs;
     event.queueSlot = slot;
     if (lease !== undefined) {
-      event.consumer = lease.consumer;
+      event.consumer = end.isByBroker === true ? undefined : lease.consumer;
       event.connection = lease.connection;
       event.heldMs = at - lease.deliveredAt;
     }
@@ -126,14 +128,30 @@ export function reportNacked(
 ): void {
   const nack = settlement.kind === 'nack' ? settlement : undefined;
   const isUncounted = nack !== undefined && !counts(nack, false);
-  const reason = nack === undefined ? 'rejected without requeue' : isUncounted ? UNCOUNTED : undefined;
+  const cause = nack && BROKERS_CAUSES[nack.cause];
+  const reason =
+    nack === undefined
+      ? 'rejected without requeue'
+      : [cause, isUncounted && UNCOUNTED].filter(Boolean).join('; ') || undefined;
   reportLeasesEnded(core, groupedQueue, slots, {
     event: 'nacked',
     report: report ?? { reason },
     delayMs: nack?.delayMs === 0 ? undefined : nack?.delayMs,
     onlyDelivered: isUncounted,
+    isByBroker: cause !== undefined || nack?.cause === 'recalled' || nack?.cause === 'unsent',
   });
 }
+
+/** The ends of a lease that its consumer has not asked for. */
+const BROKERS_CAUSES: Readonly<Partial<Record<LeaseEndCause, string>>> = {
+  disconnected:
+    'the broker requeued it, because its consumer closed its stream, channel or connection without settling it',
+  'timed-out':
+    'the broker requeued it, because its consumer did not settle it within the acknowledgement timeout',
+  unconfirmed: 'the broker requeued it, because it may not have reached its consumer',
+  interrupted: 'the broker requeued it, because a node stopped or a leader changed',
+  refused: 'the broker requeued it, because it had closed the channel or connection of its consumer',
+};
 
 const UNCOUNTED = 'returned to the queue, and the delivery does not count';
 

@@ -91,7 +91,7 @@ export class TraceSearch {
   async #readablePlaces(): Promise<Scope['places']> {
     const { mayRead } = this.#reader;
     if (mayRead === undefined) return undefined;
-    const { answers, gaps } = await this.#traces.search({ find: 'places' });
+    const { answers, gaps } = await this.#traces.search({ find: 'places', channel: this.#request.channel });
     this.gaps.note(answers, gaps);
     return answers.flatMap(({ places = [] }) => places.filter(mayRead).map(placeKey));
   }

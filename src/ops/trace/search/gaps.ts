@@ -6,7 +6,7 @@ import type { SearchAnswer } from './question.ts';
 
 const NO_CONTENT =
   'The trace does not keep bodies and attributes, so new messages are found only by their ids. ' +
-  'Turn that on with `polymq trace --enable --content`, or start with TRACE_CONTENT=true.';
+  "Turn that on in the console's trace settings or with `polymq trace --enable --content`, or start with TRACE_CONTENT=true.";
 
 /** Collects the reasons why a search may have missed messages. */
 export class SearchGaps {

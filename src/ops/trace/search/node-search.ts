@@ -1,6 +1,7 @@
 import type { Steps } from '../../../base/slices.ts';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
 import { runWaiting, type WaitingSteps } from '../../messages/decode/waiting-steps.ts';
+import { missedRouteReader } from '../missed-routes.ts';
 import type { Tracer } from '../tracer.ts';
 import { Families, Matches } from './matches.ts';
 import {
@@ -40,6 +41,7 @@ export class NodeSearch {
     yield* scan.each((entry) => {
       families.link(entry);
       families.countPublish(entry);
+      scan.noteMeant(entry);
       return undefined;
     });
     if (question.find === 'suspects') return yield* suspectsIn(scan, families, question.max, this.#tracer);
@@ -49,13 +51,17 @@ export class NodeSearch {
 
 function* placesIn(scan: Scan): Steps<readonly Place[]> {
   const places = new Map<string, Place>();
+  const missedRoutes = missedRouteReader();
   yield* scan.each((entry) => {
-    const key = placeKey(entry);
-    places.getOrInsertComputed(key, () => ({
-      resource: entry.resource,
-      resourceKind: entry.resourceKind,
-      owner: entry.owner,
-    }));
+    const { resource, resourceKind, owner, target, missed, routingKey = '' } = entry;
+    places.getOrInsertComputed(placeKey(entry), () => ({ resource, resourceKind, owner }));
+    // A queue that has never got a message has no event of its own.
+    const routes =
+      missed === undefined || scan.isChannel === undefined
+        ? []
+        : missedRoutes(missed, routingKey, scan.isChannel);
+    for (const name of [target, ...routes.map((route) => route.target)])
+      if (name !== undefined) places.getOrInsert(placeKey({ resource: name }), { resource: name });
     return undefined;
   });
   return [...places.values()];

@@ -1,4 +1,6 @@
 import { globMatcher } from '../../../base/glob.ts';
+import type { ChannelName } from '../../../core/channel-name.ts';
+import { missedRouteReader } from '../missed-routes.ts';
 import type { TraceEntry, TraceStore } from '../store.ts';
 import { placeKey, type Scope } from './question.ts';
 
@@ -10,29 +12,49 @@ const EVENTS_PER_STEP = 500;
 export class Scan {
   /** The time of the newest event that a limit has left unread. */
   unreadUntil: number | undefined;
+  readonly isChannel: ((name: string) => boolean) | undefined;
   readonly #store: TraceStore;
   readonly #end: number;
   readonly #places: ReadonlySet<string> | undefined;
-  readonly #isChannel: ((name: string) => boolean) | undefined;
   readonly #isLate: () => boolean;
+  readonly #meant = new Set<string>();
+  readonly #missedRoutes = missedRouteReader();
 
   constructor(store: TraceStore, { places, channel }: Scope, isLate: () => boolean) {
     this.#store = store;
     this.#end = store.next;
     this.#places = places && new Set(places);
-    this.#isChannel = channel === undefined ? undefined : globMatcher(channel);
+    this.isChannel = channel === undefined ? undefined : globMatcher(channel);
     this.#isLate = isLate;
   }
 
+  /** The events of a message that was meant for the channel count too, because only its publish has its content. */
   isInScope(entry: TraceEntry): boolean {
     if (this.#places?.has(placeKey(entry)) === false) return false;
-    const isChannel = this.#isChannel;
-    if (isChannel === undefined || isChannel(entry.resource)) return true;
-    // Finding an event by a name that the caller may not read would give that name away.
-    const meant = entry.target ?? entry.suggestion;
+    if (this.isChannel?.(entry.resource) !== false) return true;
+    const { resource, messageId, publication = '' } = entry;
     return (
-      meant !== undefined && isChannel(meant) && this.#places?.has(placeKey({ resource: meant })) !== false
+      this.#meant.size > 0 &&
+      (this.#meant.has(`${resource} ${messageId} ${publication}`) ||
+        this.#meant.has(`${resource} ${messageId} `))
     );
+  }
+
+  /** Notes whether an event elsewhere says that its message was meant for the channel. Call it for all events before `isInScope`. */
+  noteMeant(entry: TraceEntry): void {
+    const { resource, messageId, publication = '', missed, routingKey = '' } = entry;
+    const { isChannel } = this;
+    if (isChannel === undefined || isChannel(resource) || this.#places?.has(placeKey(entry)) === false)
+      return;
+    // Finding an event by a name that the caller may not read would give that name away.
+    const isWanted = (name: ChannelName): boolean =>
+      isChannel(name) && this.#places?.has(placeKey({ resource: name })) !== false;
+    const named = entry.target ?? entry.suggestion;
+    const isMeant =
+      (named !== undefined && isWanted(named)) ||
+      (missed !== undefined &&
+        this.#missedRoutes(missed, routingKey, isWanted).some(({ target }) => target !== undefined));
+    if (isMeant) this.#meant.add(`${resource} ${messageId} ${publication}`);
   }
 
   /**

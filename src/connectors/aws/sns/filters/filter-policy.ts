@@ -196,6 +196,7 @@ export function mismatchOf(
   values: readonly (readonly Leaf[] | undefined)[],
   anyKey: boolean,
   pathPrefix: string,
+  binaryNames: readonly string[] = [],
 ): { readonly wanted: string; readonly found: string } {
   const failed = failedConditions(filter.root, values, anyKey, new StepBudget(Infinity)).slice(
     0,
@@ -210,6 +211,8 @@ export function mismatchOf(
     const [name, leaves = []] = [shortened(filter.paths[path] ?? ''), values[path]];
     if (leaves.length > 0)
       return `${name} = ${shortened(startOfJson(leaves.length === 1 ? leaves[0] : leaves.slice(-SHOWN_CHARS_MAX).reverse()))}`;
+    if (binaryNames.includes(filter.paths[path] ?? ''))
+      return `${name} as a Binary attribute, which filters ignore`;
     return filter.scope === 'attributes' ? `no attribute ${name}` : `no property ${name}`;
   });
   return { wanted: wanted.join(' or '), found: found.join(' and ') };

@@ -49,7 +49,15 @@ export class FilterValues {
   explain(filter: FilterPolicy, text: string): string {
     const values = this.#valuesFor(filter, text, new StepBudget(Infinity));
     if (values === undefined) return 'filter on the body did not match: the message is not a JSON object';
-    const { wanted, found } = mismatchOf(filter, values, this.#hasKeys(filter), `${filter.scope}.`);
+    const binary =
+      filter.scope === 'attributes' ? this.#attributes.filter(({ value }) => typeof value !== 'string') : [];
+    const { wanted, found } = mismatchOf(
+      filter,
+      values,
+      this.#hasKeys(filter),
+      `${filter.scope}.`,
+      binary.map(({ name }) => name),
+    );
     return `filter ${wanted} did not match: the message has ${found}`;
   }
 

@@ -55,9 +55,19 @@ function publishedEvent({ clock }: Services, topic: string, publication: Publica
       SenderId: publication.senderId,
       MessageDeduplicationId: publication.dedupId,
       AWSTraceHeader: publication.traceHeader,
+      ...protocolTexts(publication),
     }),
   });
   return event;
+}
+
+/** With `MessageStructure=json`, the texts besides the default one, so that a search finds a message that no subscription has taken. */
+function protocolTexts({ structured = {} }: Publication): Record<string, string> {
+  return Object.fromEntries(
+    Object.entries(structured).flatMap(([protocol, text]) =>
+      protocol !== 'default' && typeof text === 'string' ? [[`Message.${protocol}`, text]] : [],
+    ),
+  );
 }
 
 export function reportTopicDrop(

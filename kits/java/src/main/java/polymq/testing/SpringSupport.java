@@ -31,6 +31,7 @@ final class SpringSupport implements ContextCustomizerFactory {
       entry("spring.cloud.stream.kafka.binder.brokers", "KAFKA_BROKERS"),
       entry("spring.kafka.properties.schema.registry.url", "SCHEMA_REGISTRY_URL"),
       entry("spring.rabbitmq.addresses", "AMQP_URL"),
+      entry("spring.amqp.rabbitmq.address", "AMQP_URL"),
       entry("spring.cloud.aws.endpoint", "AWS_ENDPOINT_URL"),
       entry("spring.cloud.aws.sqs.endpoint", "AWS_ENDPOINT_URL"),
       entry("spring.cloud.aws.sns.endpoint", "AWS_ENDPOINT_URL"),
@@ -80,10 +81,12 @@ final class SpringSupport implements ContextCustomizerFactory {
         properties.put(property, broker.env(variable));
       }
     });
-    // For applications that build their own connection factory.
     if (broker.ports().containsKey("amqp")) {
-      properties.put("spring.rabbitmq.host", "127.0.0.1");
-      properties.put("spring.rabbitmq.port", broker.ports().get("amqp"));
+      // The first is for applications that build their own connection factory, and the others for the two AMQP 1.0 clients.
+      for (String prefix : List.of("spring.rabbitmq", "spring.amqp", "spring.amqp.rabbitmq")) {
+        properties.put(prefix + ".host", "127.0.0.1");
+        properties.put(prefix + ".port", broker.ports().get("amqp"));
+      }
     }
     return properties;
   }
