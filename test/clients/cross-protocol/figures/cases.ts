@@ -44,20 +44,27 @@ const EMPTY: Figures = {
   ready: 0,
   delayed: 0,
   inFlight: 0,
+  sent: 0,
+  delivered: 0,
+  acknowledged: 0,
+  returned: 0,
   consumers: 0,
   oldestAgeMs: 0,
   inRate: 0,
   outRate: 0,
   deadLetterRate: 0,
 };
-const holding = (ready: number): Figures => ({
-  ...EMPTY,
-  ready,
-  oldestAgeMs: SAMPLE_MS,
-  inRate: rate(ready),
+const arrived = (sent: number): Figures => ({ ...EMPTY, sent, inRate: rate(sent) });
+const holding = (ready: number): Figures => ({ ...arrived(ready), ready, oldestAgeMs: SAMPLE_MS });
+const finished = (count: number): Figures => ({
+  delivered: count,
+  acknowledged: count,
+  outRate: rate(count),
 });
+/** A consumer has finished all of ten messages. */
+const DRAINED: Figures = { ...arrived(10), ...finished(10), consumers: 1 };
 /** After `worked`. */
-const WORKED: Figures = { ...holding(10), ready: 5, inFlight: 2, outRate: rate(3) };
+const WORKED: Figures = { ...holding(10), ...finished(3), ready: 5, inFlight: 2, delivered: 5 };
 const PUSHED: Figures = { ...WORKED, consumers: 1 };
 const PUBLISHED: Figures = { inRate: rate(10), subscriptions: 1 };
 const NO_DEAD_LETTERS = { deadLetters: 0 };
@@ -99,7 +106,7 @@ function delayed(protocol: Protocol, resources: (figures: Figures) => Case['reso
   return {
     setUp: creating(protocol),
     act: sending(protocol, 8, { delayMs: 600_000 }),
-    resources: resources({ ...EMPTY, delayed: 8, inRate: rate(8) }),
+    resources: resources({ ...arrived(8), delayed: 8 }),
   };
 }
 
@@ -130,7 +137,9 @@ function deadLettered(
   };
 }
 
-const FAILED: Figures = { ...EMPTY, inRate: rate(1), deadLetterRate: rate(1) };
+/** A rejected message does not come back. A released one does, and then meets its delivery limit. */
+const REJECTED: Figures = { ...arrived(1), delivered: 1, deadLetterRate: rate(1) };
+const RELEASED: Figures = { ...REJECTED, returned: 1 };
 const TO_DEAD_LETTERS = { edges: { 'dead-letter': rate(1) } };
 const stored = (events: number, more: Figures = {}): Figures => ({
   events,
@@ -156,7 +165,7 @@ function moved(
     act: sending(protocol, 10),
     resources: {
       [kind]: { backlog: 0, inRate: rate(10) },
-      [queue]: [{ ...EMPTY, inRate: rate(10), outRate: rate(10), consumers: 1 }, holding(10)],
+      [queue]: [DRAINED, holding(10)],
     },
     // The map draws a route as an edge, and a shovel as a node.
     edges: { [kind === 'route' ? 'route' : 'subscription']: rate(10) },
@@ -167,7 +176,7 @@ const NATIVE: Record<string, Case> = {
   'a queue': worked(native, PULL, { 'native-queue': WORKED }),
   'delayed messages': delayed(native, (figures) => ({ 'native-queue': figures })),
   // The message names its dead-letter queue, so the map has no edge.
-  'a dead letter': deadLettered(native, PULL, { 'native-queue': [FAILED, holding(1)] }),
+  'a dead letter': deadLettered(native, PULL, { 'native-queue': [RELEASED, holding(1)] }),
   'the Events Store': {
     setUp: creating(eventsStore),
     async act(stage) {
@@ -205,7 +214,7 @@ const NATIVE: Record<string, Case> = {
 const AWS: Record<string, Case> = {
   'a queue': worked(sqs, PULL, { 'sqs-queue': WORKED }),
   'delayed messages': delayed(sqs, (figures) => ({ 'sqs-queue': figures })),
-  'a dead letter': deadLettered(sqs, PULL, { 'sqs-queue': [FAILED, holding(1)] }, TO_DEAD_LETTERS),
+  'a dead letter': deadLettered(sqs, PULL, { 'sqs-queue': [RELEASED, holding(1)] }, TO_DEAD_LETTERS),
   'a topic': worked(
     sns,
     PULL,
@@ -245,7 +254,7 @@ const AMQP: Record<string, Case> = {
   'a dead letter': deadLettered(
     amqp,
     PUSH,
-    { 'amqp-queue': [{ ...FAILED, consumers: 1 }, holding(1)] },
+    { 'amqp-queue': [{ ...REJECTED, consumers: 1 }, holding(1)] },
     TO_DEAD_LETTERS,
   ),
   'a consumer without acknowledgements': {
@@ -254,7 +263,7 @@ const AMQP: Record<string, Case> = {
       await (await stage.connect(amqp)).channel.consume(stage.name, () => undefined, { noAck: true });
       await sending(amqp, 10)(stage);
     },
-    resources: { 'amqp-queue': { ...EMPTY, consumers: 1, inRate: rate(10), outRate: rate(10) } },
+    resources: { 'amqp-queue': DRAINED },
   },
   'a stream': {
     setUp: async (stage) =>
@@ -346,7 +355,7 @@ const SERVICE_BUS: Record<string, Case> = {
   'a dead letter': deadLettered(
     serviceBus,
     PULL,
-    { 'servicebus-queue': { ...FAILED, deadLetters: 1 }, 'servicebus-dead-letter-queue': holding(1) },
+    { 'servicebus-queue': { ...REJECTED, deadLetters: 1 }, 'servicebus-dead-letter-queue': holding(1) },
     { ...TO_DEAD_LETTERS, setUp: creating(serviceBus) },
   ),
 };
@@ -388,7 +397,7 @@ export const CASES: Record<(typeof CONNECTORS)[number]['name'], Readonly<Record<
       pubSub,
       PULL,
       { 'pubsub-topic': stored(10, PUBLISHED), 'pubsub-subscription': WORKED },
-      { edges: { subscription: rate(10) }, front: { logRate: rate(10) } },
+      { edges: { subscription: rate(10) } },
     ),
   },
   amqp: AMQP,
