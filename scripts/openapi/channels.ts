@@ -1,3 +1,4 @@
+import { moveBody } from '../../src/ops/api/queues/move-route.ts';
 import { newAlias } from '../../src/ops/api/channels/aliases.ts';
 import { listQuery } from '../../src/ops/api/channels/channels.ts';
 import { attachQuery } from '../../src/ops/api/channels/attach.ts';
@@ -8,7 +9,7 @@ import { newMessages, prefixQuery } from '../../src/ops/api/messages/message-jso
 import { settleBody } from '../../src/ops/api/queues/leases.ts';
 import { reportQuery } from '../../src/ops/api/resources/resource-requests.ts';
 import { REPORT } from './resources.ts';
-import { deleteQuery, moveBody, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.ts';
+import { deleteQuery, peekQuery, purgeBody, receiveBody } from '../../src/ops/api/queues/queues.ts';
 import { groupsQuery } from '../../src/ops/api/queues/groups.ts';
 import { fromShape, named, query, type Topic } from './schema.ts';
 
@@ -109,9 +110,14 @@ export const QUEUES: Topic = {
     },
     'POST /api/v1/queues/{channel}/move': {
       id: 'moveMessages',
-      summary: 'Move ready messages to a queue or topic',
+      summary: 'Move ready messages to a queue, topic or exchange',
       description: 'Repeat it until `moved` is 0.',
-      body: fromShape(moveBody, { to: 'The channel of the target.' }),
+      body: fromShape(moveBody, {
+        to: 'The channel of the target.',
+        max: 'The most messages to move. One request moves at most 1,000.',
+        rate: 'The most messages a second. A step is then small, and is answered when the next one may begin.',
+        dryRun: 'Change nothing, and answer with what all steps together would do, and with a `report`.',
+      }),
       responses: { 200: ['Moved.', 'MoveResult'] },
       errors: [404],
     },

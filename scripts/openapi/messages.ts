@@ -11,7 +11,14 @@ const FILTER = {
     'Values by the names of attributes or, where there is no such attribute, of properties.',
   'filter.fields': 'Values as text, by paths in a JSON body such as `order.items.0.id`.',
 };
-const SELECTION = { ...FILTER, refs: 'The `ref` of each message. Give either `refs` or `filter`.' };
+const SELECTION = {
+  ...FILTER,
+  refs: 'The `ref` of each message. Give either `refs` or `filter`.',
+  except: 'The `ref` of each match of `filter` that is to stay.',
+  state:
+    'The messages that `filter` searches. Only with `in-flight` is a message taken from its consumer, also one of `refs`.',
+  dryRun: 'Change nothing, and answer with what all steps together would do, and with a `report`.',
+};
 const IN_STEPS =
   'With a filter, it takes one bounded step: repeat it with the returned `cursor` until there is none.';
 
@@ -77,6 +84,7 @@ export const MESSAGES: Topic = {
       body: fromShape(redriveBody, {
         ...SELECTION,
         to: "The channel of the target. The default is each message's own source.",
+        rate: 'The most messages a second. A step is then small, and is answered when the next one may begin.',
         edit: 'Changes to the message. It needs exactly one ref.',
         'edit.attributes': 'They replace all attributes.',
         'edit.setAttributes': 'Attributes to add or change. The others stay exactly as they are.',

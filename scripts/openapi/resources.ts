@@ -1,3 +1,4 @@
+import { pauseBody } from '../../src/ops/api/queues/pauses.ts';
 import { declarationsBody } from '../../src/ops/api/resources/declaration-routes.ts';
 import * as v from 'valibot';
 import { recordsBody, resetBody } from '../../src/ops/api/channels/partitions.ts';
@@ -88,6 +89,21 @@ export const RESOURCES: Topic = {
       query: query(reportQuery, REPORT),
       body: fromShape(purgeBody, { inFlight: 'Also the messages in flight.' }),
       responses: { 200: ['Purged.', 'PurgedResource'] },
+      errors: [404],
+    },
+    'POST /api/v1/resources/{kind}/{id}/pause': {
+      id: 'pauseResource',
+      summary: 'Stop the deliveries of a queue, stream, subscription or consumer group',
+      description: 'Sends go on, and clients stay connected. The pause survives a restart and a failover.',
+      body: fromShape(pauseBody, { dryRun: 'Change nothing.' }),
+      responses: { 200: ['Paused.', 'PauseReport'] },
+      errors: [404],
+    },
+    'POST /api/v1/resources/{kind}/{id}/resume': {
+      id: 'resumeResource',
+      summary: 'End the pause of a resource',
+      body: fromShape(pauseBody, { dryRun: 'Change nothing.' }),
+      responses: { 200: ['Resumed.', 'PauseReport'] },
       errors: [404],
     },
     'POST /api/v1/dry-runs': {

@@ -92,7 +92,7 @@ export interface Broker {
   /** Why messages are still in a queue, and who takes from it. It changes nothing. */
   inspect(request: InspectRequest): Promise<Inspection>;
   /**
-   * Moves or deletes chosen ready and delayed messages, each atomically, and resolves when that is durable. A moved message has no
+   * Moves or deletes chosen messages, each atomically, and resolves when that is durable. A moved message has no
    * deliveries and is no longer a dead letter. Outcomes are in the order of the request.
    */
   take(request: TakeRequest): Promise<readonly TakeOutcome[]>;

@@ -66,6 +66,8 @@ export interface TakeRequest {
   readonly channel: ChannelName;
   /** Carried out in sequence order. */
   readonly orders: readonly TakeOrder[];
+  /** What happens to a message that a consumer holds. Once it is taken, that consumer's lease is no longer valid. */
+  readonly inFlight: 'take' | 'leave';
   /** For message events: why the messages are taken, and by whom. */
   readonly reason: string;
   readonly client: string;

@@ -16,6 +16,8 @@ export interface LogSettings {
   readonly batchFormat?: string;
   /** The log is a part of this one, such as a further partition of a topic. Access rules use that name. */
   readonly partOf?: ChannelName;
+  /** Unix ms when an operator paused its deliveries. Until this is removed, its subscriptions return no events. */
+  readonly pausedAt?: number | undefined;
 }
 
 export const DEFAULT_LOG_SETTINGS: LogSettings = { retentionMs: 0, retentionCount: 0, retentionBytes: 0 };

@@ -118,6 +118,8 @@ export interface QueueSettings {
    * one message at a time, length limits count all groups together, and priorities have no effect. It needs the feature `GROUP_KEYS`.
    */
   readonly groupKey?: GroupKeySettings | undefined;
+  /** Unix ms when an operator paused its deliveries. Until this is removed, only a move takes messages from the queue. */
+  readonly pausedAt?: number | undefined;
 }
 
 export const DEFAULT_QUEUE_SETTINGS: QueueSettings = {

@@ -34,6 +34,7 @@ export const WAIT_CODES = [
   'not-polled',
   'prefetch-limit',
   'paused',
+  'queue-paused',
   'in-flight-limit',
   'seeking',
   'store-behind',

@@ -83,6 +83,8 @@ class QueueSummary {
     dropSamples(one).reduce((sum, { value }) => sum + value, 0),
   );
 
+  readonly paused = new TopQueues(QUEUES_WITH_ALERT_SERIES_MAX, (one) => -(one.settings.pausedAt ?? 0));
+
   #logDeadLetters: (readonly [string, number])[] = [];
 
   addLogs(partitions: BrokerStats['logDeadLetters'] = []): void {
@@ -106,6 +108,7 @@ class QueueSummary {
     this.oldest.offer(stats);
     this.deadLettering.offer(stats);
     this.busiest.offer(stats);
+    if (stats.settings.pausedAt !== undefined) this.paused.offer(stats);
     if (stats.activity?.dropped !== undefined) this.dropping.offer(stats);
   }
 }
@@ -171,6 +174,12 @@ export class QueueMetrics {
         samples: byQueue(oldest, (one) =>
           receivers(one) > 0 ? 0 : secondsSince(Math.max(this.#startedAt, one.activity?.lastReceiveAt ?? 0)),
         ),
+      },
+      {
+        name: 'polymq_queue_paused',
+        help: `1 for each queue whose deliveries an operator has paused, for the ${QUEUES_WITH_ALERT_SERIES_MAX} longest pauses.`,
+        type: 'gauge',
+        samples: byQueue(this.#summary.paused.list(), () => 1),
       },
       {
         name: 'polymq_queue_dead_letters_total',

@@ -76,6 +76,8 @@ export interface Turns extends Load {
   readonly ending: TurnEnding;
   /** It does not wait for the broker to read an acknowledgement, so further deliveries are on their way when it leaves. */
   readonly isHasty?: boolean | undefined;
+  /** An operator pauses and resumes the queue again and again. */
+  readonly isInterrupted?: boolean | undefined;
 }
 
 /** One node of a cluster leaves and returns, while the clients of the other one keep working on queues in all partitions. */

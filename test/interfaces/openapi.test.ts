@@ -212,6 +212,9 @@ async function queues(api: Api): Promise<void> {
     body: { action: 'ack', receipts: ['999-1-sqs.orders'] },
   });
   await api('GET /channels/{channel}', 200, ORDERS);
+  await api('POST /resources/{kind}/{id}/pause', 200, { path: ['sqs-queue', 'orders'], body: {} });
+  await api('POST /resources/{kind}/{id}/resume', 200, { path: ['sqs-queue', 'orders'], body: {} });
+  await api('POST /queues/{channel}/move', 200, { ...ORDERS, body: { to: 'plain', dryRun: true } });
   await api('POST /queues/{channel}/move', 200, { ...ORDERS, body: { to: 'plain' } });
   await api('DELETE /queues/{channel}', 412, { path: ['plain'] });
   await api('POST /queues/{channel}/purge', 200, { path: ['plain'], body: { inFlight: true } });

@@ -48,6 +48,7 @@ const MODULES: readonly CommandModule[] = [
     names: ['search', 'redrive', 'discard'],
     load: async () => (await import('./messages/search-commands.ts')).searchCommands,
   },
+  { names: ['pause', 'resume'], load: async () => (await import('./resources/pause.ts')).pauseCommands },
   { names: ['tail'], load: async () => (await import('./messages/tail.ts')).tailCommand },
   { names: ['trace'], load: async () => (await import('./traces/trace.ts')).traceCommand },
   { names: ['alias'], load: async () => (await import('./resources/alias.ts')).aliasCommand },

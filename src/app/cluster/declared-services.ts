@@ -9,6 +9,7 @@ export async function declaredServices(): Promise<readonly ServiceName[]> {
     import('../../ops/services.ts'),
     import('../../ops/resources/services.ts'),
     import('../../ops/declarations/services.ts'),
+    import('../../ops/pauses/services.ts'),
     ...CONNECTORS.flatMap((connector) => connector.loadServices?.() ?? []),
   ]);
   return modules.flatMap(servicesIn);

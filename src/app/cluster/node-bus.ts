@@ -1,5 +1,5 @@
 import type { Bus, Coordinator } from '../../cluster/contract.ts';
-import { announces, upgradeAdvice } from '../../cluster/features.ts';
+import { announces, requireOnAllNodes, upgradeAdvice } from '../../cluster/features.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { NodeBus, ServiceName } from '../../core/ports/node-bus.ts';
 import { PREVIOUS_RELEASE } from '../../core/ports/releases.ts';
@@ -26,6 +26,7 @@ export function nodeBusOf({ bus, coordinator }: { bus: Bus; coordinator: Coordin
         throw new BrokerError('unavailable', explainMissing(id, service), { errorCode, cause });
       }
     },
+    requireOnAllNodes: ({ name }) => requireOnAllNodes(coordinator, [name]),
     serve: ({ name }, answer) => bus.serve(name, { request: (from, body) => answer(body, from.id) }),
   };
 }

@@ -5,6 +5,7 @@ import { MessageGroups, type MessageGroupParts } from '../../ops/groups/message-
 import { ClusterHistory } from '../../ops/history/cluster-history.ts';
 import { History, type HistoryParts } from '../../ops/history/history.ts';
 import { SINGLE_NODE, type NodeBus } from '../../core/ports/node-bus.ts';
+import { Pauses } from '../../ops/pauses/pauses.ts';
 import { ProblemMonitor, type MonitorParts } from '../../ops/problems/monitor.ts';
 import { ResourceService } from '../../ops/resources/resource-service.ts';
 import type { ResourceServiceParts } from '../../ops/resources/types.ts';
@@ -43,7 +44,9 @@ export function startAdministration(parts: Parts): Administration {
   });
   const history = new ClusterHistory(own, parts.gate, bus);
   const problems = new ProblemMonitor(parts, bus);
-  const service = new ResourceService({ ...parts, history, groups, findings: () => problems.ofCluster() });
+  const resourceParts = { ...parts, history, groups, findings: () => problems.ofCluster() };
+  const service = new ResourceService(resourceParts);
+  const pauses = new Pauses(resourceParts, parts.bus);
   const watches = new Watches(parts, bus);
   parts.testApi?.onReset(() => own.clear());
   parts.testApi?.onReset(() => problems.clear());
@@ -51,7 +54,7 @@ export function startAdministration(parts: Parts): Administration {
   void own.start();
   problems.start();
   return {
-    resourceAdmin: { service, history },
+    resourceAdmin: { service, history, pauses },
     connections: new Connections(parts, bus),
     clusterUsage: new ClusterUsage(parts, bus),
     groups,
@@ -61,6 +64,7 @@ export function startAdministration(parts: Parts): Administration {
       watches.stop();
       problems.stop();
       own.stop();
+      pauses.stop();
       service.stop();
     },
   };

@@ -67,7 +67,7 @@ export function decodeChanges(bytes: Uint8Array): readonly Change[] {
 }
 
 function withSettings(change: Change, from: unknown, to: unknown): Change {
-  if (change.do !== 'update-queue') return change;
+  if (change.do !== 'update-queue' && change.do !== 'update-log') return change;
   const entries = Object.entries(change.settings).map(([key, value]) => [key, value === from ? to : value]);
-  return { ...change, settings: Object.fromEntries(entries) as typeof change.settings };
+  return { ...change, settings: Object.fromEntries(entries) as object };
 }

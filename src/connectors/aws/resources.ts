@@ -26,6 +26,7 @@ import { SQS_FORMAT } from './messages/message-format.ts';
 import {
   FIFO_SUFFIX,
   BUCKET_EVENTS_CHANNEL,
+  deliveryChannel,
   HANDSHAKE_CHANNEL,
   queueArn,
   queueChannel,
@@ -265,6 +266,7 @@ function subscription(config: AwsConfig, key: string, record: SubscriptionRecord
     usesLog: false,
     isVisibleTo: (client) =>
       client.sees('queue', topicResource(record.topic)) && isListed(client, () => ownedSubscription(record)),
+    deliversFrom: isPosted(record.protocol) ? { kind: 'queue', channel: deliveryChannel(key) } : undefined,
     runAsUser: () =>
       isPosted(record.protocol) || isUnderWay(record.replay) ? subscriptionRunAs(record) : undefined,
     routing,

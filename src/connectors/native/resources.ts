@@ -41,6 +41,7 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
       channel: name,
       role: usesLog ? 'topic' : 'queue',
       usesLog,
+      deliversFrom: { kind: noun, channel: name },
       describe: () => ({ definition: { name }, links: [] }),
     });
     return {

@@ -92,7 +92,7 @@ export class LogService {
 
   adopt(log: EventLog): EventLog {
     if (log.settings.inherited === true)
-      log.settings = { ...this.#core.limits.logRetention, inherited: true };
+      log.settings = { ...log.settings, ...this.#core.limits.logRetention };
     log.mintId = mintIdOf(log.id, this.#core.queues.directory.partition);
     log.index.total = this.pages.tails;
     this.#core.queues.directory.meter?.(log, log.name);

@@ -78,7 +78,7 @@ export class Subscription implements LogSubscription {
         'The subscription is already being read; it allows one reader at a time',
       );
     for (;;) {
-      await this.#untilReadable();
+      await this.#untilReadable(max > 0);
       if (this.#log.deleted) throw new BrokerError('not-found', `Log '${this.#log.name}' was deleted`);
       if (this.#closed) return [];
       // Skip the events that retention has dropped meanwhile.
@@ -90,8 +90,8 @@ export class Subscription implements LogSubscription {
         this.#host.read(this.#log, from, { max, maxBytes }),
       );
       memory.dispatched(events.reduce((bytes, { message }) => bytes + message.body.length, 0));
-      // This leader may have been fenced during the read.
-      if (!this.#host.mayAnswer()) continue;
+      // This leader may have been fenced during the read, or the log paused.
+      if (!this.#host.mayAnswer() || this.#log.settings.pausedAt !== undefined) continue;
       this.#missed += from - this.#next;
       const last = events[events.length - 1];
       this.#next = last === undefined ? Math.max(from, end) : last.sequence + 1;
@@ -103,11 +103,12 @@ export class Subscription implements LogSubscription {
   }
 
   /** Waits until an event may be returned, the subscription closes, or the log is deleted. */
-  async #untilReadable(): Promise<void> {
+  async #untilReadable(isDelivery: boolean): Promise<void> {
     for (;;) {
       if (this.#closed || this.#log.deleted) return;
       const mayAnswer = this.#host.mayAnswer();
-      if (mayAnswer && this.#log.lastSequence >= this.#next) return;
+      const isPaused = isDelivery && this.#log.settings.pausedAt !== undefined;
+      if (mayAnswer && !isPaused && this.#log.lastSequence >= this.#next) return;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
         if (!mayAnswer) this.#host.askAgain(resolve);
@@ -116,7 +117,7 @@ export class Subscription implements LogSubscription {
     }
   }
 
-  /** New events are durable, or the log is gone. */
+  /** New events are durable, or the log has new settings or is gone. */
   wake(): void {
     this.#wake?.();
   }

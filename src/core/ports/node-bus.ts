@@ -19,6 +19,8 @@ export interface NodeBus {
   watchMembers(seen: () => void): () => void;
   /** Requests to one service of one node arrive in order, if at all. Rejects with the code `missing-service` if that node does not serve it. */
   request(node: string, service: ServiceName, body: Uint8Array, timeoutMs: number): Promise<Uint8Array>;
+  /** Throws `precondition`, with the nodes to upgrade, unless every member's version has the service. */
+  requireOnAllNodes(service: ServiceName): void;
   /** Returns the function that stops serving. */
   serve(service: ServiceName, answer: (body: Uint8Array, from: string) => Promise<Uint8Array>): () => void;
 }
@@ -31,5 +33,6 @@ export const SINGLE_NODE: NodeBus = {
   members: () => ['local'],
   watchMembers: () => doNothing,
   request: (node) => Promise.reject(new BrokerError('not-found', `There is no node '${node}'.`)),
+  requireOnAllNodes: doNothing,
   serve: () => doNothing,
 };

@@ -351,6 +351,8 @@ export class QueueService {
   /** Applies new settings in memory. The caller has journaled them. */
   update(groupedQueue: GroupedQueue, settings: QueueSettings): void {
     applySettings(this.#core.queues, groupedQueue, settings);
+    // The receives that wait in locked groups get their messages when a pause ends.
+    for (const lock of groupedQueue.locks?.held ?? []) lock.wake();
     this.#core.queues.touch(groupedQueue);
   }
 

@@ -318,10 +318,13 @@ export class ChangeSteps {
   }
 
   #updateLog(log: EventLog, partial: Partial<EventLog['settings']>): Step {
-    const settings = {
-      ...(log.settings.inherited === true ? DEFAULT_LOG_SETTINGS : log.settings),
-      ...partial,
-    };
+    const { inherited, pausedAt } = log.settings;
+    // A pause and the limits are set independently of each other.
+    const getsOwnLimits = inherited === true && Object.keys(partial).some((key) => key !== 'pausedAt');
+    const base = getsOwnLimits
+      ? { ...DEFAULT_LOG_SETTINGS, ...(pausedAt !== undefined && { pausedAt }) }
+      : log.settings;
+    const settings = { ...base, ...partial };
     return {
       version: 0,
       write: (w) => {
@@ -332,6 +335,7 @@ export class ChangeSteps {
       apply: () => {
         log.settings = settings;
         if (!log.deleted) this.#parts.logs.retain(log);
+        for (const subscription of log.subscriptions) subscription.wake();
       },
     };
   }

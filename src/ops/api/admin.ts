@@ -35,6 +35,8 @@ import { publishRoutes } from './messages/publish.ts';
 import { overviewOf, type OverviewSources } from '../overview.ts';
 import type { MessageGroups } from '../groups/message-groups.ts';
 import { groupRoutes } from './queues/groups.ts';
+import { moveRoute } from './queues/move-route.ts';
+import { pauseRoutes } from './queues/pauses.ts';
 import { queueRoutes } from './queues/queues.ts';
 import { limitRequestBodies } from './requests/request-bodies.ts';
 import { declarationRoutes } from './resources/declaration-routes.ts';
@@ -149,10 +151,11 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
   queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);
+  moveRoute(app, { clients, source: options.resources, clock: options.clock });
   if (options.groups !== undefined)
     groupRoutes(app, { clients, source: options.resources, groups: options.groups });
   await nextTurn();
-  messageRoutes(app, { clients, source: options.resources, ids: options.ids });
+  messageRoutes(app, { clients, source: options.resources, ids: options.ids, clock: options.clock });
   publishRoutes(app, clients, options.resources, options.resourceAdmin?.service);
   partitionRoutes(app, clients, options.resources);
   subjectRoutes(app, clients, options.resources);
@@ -163,6 +166,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   await nextTurn();
   resourceRoutes(app, clients, options.resources, options.resourceAdmin);
   if (options.resourceAdmin !== undefined) declarationRoutes(app, clients, options.resourceAdmin.service);
+  if (options.resourceAdmin !== undefined) pauseRoutes(app, clients, options.resourceAdmin.pauses);
   if (options.resources !== undefined) protocolRoutes(app, options.resources.protocols);
   if (options.connections !== undefined) connectionRoutes(app, options.connections);
   channelRoutes(app, clients, options.ids, options.resources?.holdsState);

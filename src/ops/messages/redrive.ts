@@ -5,7 +5,13 @@ import {
   type MessageFormat,
   type ShownMessage,
 } from '../../connectors/kit/resources/message-format.ts';
-import type { Replacement, TakeOrder } from '../../core/browse-types.ts';
+import type {
+  MessageState,
+  Replacement,
+  TakeOrder,
+  TakeOutcome,
+  TakeRequest,
+} from '../../core/browse-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { BrokerError } from '../../core/errors.ts';
 import type { Json } from '../api/responses/json.ts';
@@ -24,30 +30,44 @@ export interface Edit extends MessageEdit {
   readonly changes: ReadonlyMap<string, string | undefined>;
 }
 
-export interface RedriveOptions {
+/** What a deletion and a redrive share. One object serves all steps of a request. */
+export interface Taking {
+  readonly senderId: string;
+  readonly inFlight: TakeRequest['inFlight'];
+  /** The results say what would happen, and nothing changes. */
+  readonly dryRun: boolean;
+  /** By target: the room that a dry run has left there. */
+  readonly rooms: Map<ChannelName, TakeRoom>;
+}
+
+export interface RedriveOptions extends Taking {
   /** Absent: each message's own source. */
   readonly to: ChannelName | undefined;
   readonly edit: Edit | undefined;
   readonly newId: () => string;
-  readonly senderId: string;
 }
 
 /** What is to be done with one message, and its result if that succeeds. A plan without an order has failed already. */
 interface Plan {
   readonly order?: TakeOrder;
+  readonly state?: MessageState;
   readonly result: TakeResult;
 }
 
 export function deleteMessages(
   reader: QueueReader,
   messages: readonly ReadMessage[],
-  senderId: string,
+  taking: Taking,
 ): Promise<readonly TakeResult[]> {
   const plans = messages.map((message): Plan => {
     const { sequence, enqueuedAt } = message.browsed;
-    return { order: { sequence, enqueuedAt }, result: { ...namesOf(message), status: 'deleted' } };
+    return {
+      order: { sequence, enqueuedAt },
+      state: message.browsed.state,
+      result: { ...namesOf(message), status: 'deleted' },
+    };
   });
-  return carryOut(reader, plans, { reason: 'deleted through the admin API', client: senderId });
+  return carryOut(reader, plans, { ...taking, reason: 'deleted through the admin API' });
 }
 
 /** A message that cannot be redriven stays in its place and does not hold up the others. An invalid edit throws. */
@@ -65,7 +85,8 @@ export async function redriveMessages(
     }
   });
   const reason = `${options.edit === undefined ? '' : 'edited and '}redriven through the admin API`;
-  return carryOut(reader, await withinRoom(reader, messages, plans), { reason, client: options.senderId });
+  const rooms = options.dryRun ? options.rooms : new Map<ChannelName, TakeRoom>();
+  return carryOut(reader, await withinRoom(reader, messages, plans, rooms), { ...options, reason });
 }
 
 /** Fails the plans whose target has no room. A message that is edited in its own queue needs none. */
@@ -73,11 +94,11 @@ async function withinRoom(
   reader: QueueReader,
   messages: readonly ReadMessage[],
   plans: readonly Plan[],
+  rooms: Taking['rooms'],
 ): Promise<readonly Plan[]> {
-  const rooms = new Map<ChannelName, TakeRoom>();
   for (const to of new Set(plans.flatMap(({ result }) => result.to ?? []))) {
     const { broker, channel } = reader.queueNamed(to);
-    if (channel === reader.queue.channel) continue;
+    if (channel === reader.queue.channel || rooms.has(to)) continue;
     rooms.set(to, await roomForMove(broker, channel));
   }
   return plans.map((plan, i) => {
@@ -96,16 +117,13 @@ function planOf(
   const { browsed, shown } = message;
   const to = chosen ?? shown.deadLetter?.source;
   if (to === undefined)
-    throw new BrokerError(
-      'invalid-argument',
-      'The message has no known source. Choose a queue to redrive it to (--to).',
-    );
+    throw new BrokerError('invalid-argument', 'The message has no known source. Choose a target queue.');
   requireNeeds(reader.client, MOVE.each.target, { channel: to, usesLog: false });
   const target = reader.queueNamed(to);
   if (target.broker.queueStats(target.channel) === undefined)
     throw new BrokerError(
       'not-found',
-      `Its source queue '${to}' no longer exists. Choose another queue (--to).`,
+      `Its source queue '${to}' no longer exists. Choose another target queue.`,
     );
   const problem = shown.groupId === undefined ? target.format.ungroupedProblem?.(target) : undefined;
   if (problem !== undefined) throw new BrokerError('invalid-argument', problem);
@@ -130,7 +148,11 @@ function planOf(
   };
   const newMessageId =
     replacement?.id === stored.id || replacement?.id === shown.messageId ? undefined : replacement?.id;
-  return { order, result: { ...namesOf(message), status: 'redriven', to, newMessageId } };
+  return {
+    order,
+    state: browsed.state,
+    result: { ...namesOf(message), status: 'redriven', to, newMessageId },
+  };
 }
 
 /**
@@ -163,11 +185,17 @@ function rewritten(
 async function carryOut(
   { client, queue }: QueueReader,
   plans: readonly Plan[],
-  report: { readonly reason: string; readonly client: string },
+  { reason, senderId, inFlight, dryRun }: Taking & { readonly reason: string },
 ): Promise<readonly TakeResult[]> {
-  const orders = plans.flatMap(({ order }) => order ?? []);
+  const ordered = plans.filter(({ order }) => order !== undefined);
+  const orders = ordered.flatMap(({ order }) => order ?? []);
+  const expected = ({ state }: Plan): TakeOutcome => ({
+    status: state === 'in-flight' && inFlight === 'leave' ? state : 'taken',
+  });
   const outcomes =
-    orders.length === 0 ? [] : await client.broker.take({ channel: queue.channel, orders, ...report });
+    dryRun || orders.length === 0
+      ? ordered.map(expected)
+      : await client.broker.take({ channel: queue.channel, orders, inFlight, reason, client: senderId });
   let next = 0;
   return plans.map(({ order, result }) => {
     const outcome = order && outcomes[next++];

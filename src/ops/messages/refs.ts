@@ -35,3 +35,7 @@ export const cursorShape = v.pipe(
 export function cursorText(after: number | undefined, upTo: number): string | undefined {
   return after === undefined ? undefined : `${after}-${upTo}`;
 }
+
+export function readCursor(text: string): Cursor {
+  return v.parse(cursorShape, text);
+}

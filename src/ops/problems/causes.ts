@@ -11,6 +11,11 @@ function ofCode<Code extends WatchedCode>(found: readonly Finding[], code: Code)
   return found.filter((one) => one.code === code) as Finding<Code>[];
 }
 
+/** Whether a problem of this code can be judged while deliveries are paused. Consumers cannot make progress then. */
+export function holdsWhilePaused(code: string): boolean {
+  return code === 'messages-dropped' || code === 'senders-refused';
+}
+
 /** Whether a finding is about a limit that a backlog has reached. */
 export function isReachedLimit({ code, facts }: Finding): boolean {
   if (code === 'senders-refused') return 'cause' in facts && facts.cause === 'queue-full';
@@ -61,17 +66,19 @@ export function withForecast(found: readonly Finding[], queue: QueueSample, now:
 }
 
 /**
- * Joins the limits that a queue has reached with the problem that keeps it from being emptied, if it has one. A missing consumer is
- * only the explanation, and a stalled one is the problem, because it names a client.
+ * Joins the limits that a queue has reached with the problem that keeps it from being emptied, if it has one. A missing consumer or
+ * a pause is only the explanation, and a stalled one is the problem, because it names a client.
  */
 export function withLimitsReached(
   limits: readonly Json<'Problem'>[],
   others: readonly Json<'Problem'>[],
 ): readonly Json<'Problem'>[] {
   const [limit] = limits;
-  const cause = others.find(({ code }) => OBSTACLES.includes(code) || code === 'no-consumer');
+  const cause = others.find(
+    ({ code }) => OBSTACLES.includes(code) || code === 'no-consumer' || code === 'paused',
+  );
   if (limit === undefined || cause === undefined) return [...limits, ...others];
-  const isMissing = cause.code === 'no-consumer';
+  const isMissing = !OBSTACLES.includes(cause.code);
   const parts = isMissing ? [...limits, cause] : [cause, ...limits];
   const joined = {
     ...(isMissing ? limit : cause),

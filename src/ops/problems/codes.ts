@@ -317,6 +317,7 @@ export const STANDING = {
     advice:
       'Let the endpoint open the SubscribeURL of the confirmation that it was sent. Subscribing again sends a new one.',
   },
+  paused: { advice: 'When the reason for the pause is gone, end it in the console or with `polymq resume`.' },
   'no-consumer': { advice: 'Start its consumers, or check why they cannot connect.' },
   'dead-letters': MOVE_DEAD_LETTERS,
   'dead-letters-growing': MOVE_DEAD_LETTERS,

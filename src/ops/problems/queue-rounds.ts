@@ -3,7 +3,7 @@ import type { OpenBroker } from '../../core/broker-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { isUsersQueue, type MessageEvents } from '../../core/ports/observer.ts';
 import type { QueueSample } from '../../core/progress-types.ts';
-import { withForecast, withoutRepeats } from './causes.ts';
+import { holdsWhilePaused, withForecast, withoutRepeats } from './causes.ts';
 import { WATCHED, WATCHED_CODES } from './codes.ts';
 import { queueKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
 import { GAP_MS_MAX, Patience, type QueueJudge, type QueueMoment, type Returns } from './judges/judge.ts';
@@ -12,9 +12,12 @@ import { worstOf, type Rounds } from './rounds.ts';
 
 /** `falling-behind` is judged last, because the other findings may explain a growth. */
 const JUDGING_ORDER: readonly WatchedCode[] = [
-  ...WATCHED_CODES.filter((code) => code !== 'falling-behind'),
+  ...WATCHED_CODES.filter((code) => code !== 'falling-behind' && WATCHED[code].ofQueue !== undefined),
   'falling-behind',
 ];
+const PAUSED_ORDER = JUDGING_ORDER.filter(holdsWhilePaused);
+
+type Judges = readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[];
 
 export type SampledPartition = Pick<
   OpenBroker,
@@ -40,7 +43,7 @@ interface QueueRecord {
   /** When a sample last had a client's return. */
   returnedAt: number;
   /** Undefined while there is nothing to judge. */
-  judges: readonly (readonly [WatchedCode, QueueJudge<FactsByCode[WatchedCode]>])[] | undefined;
+  judges: Judges | undefined;
 }
 
 /** Samples and judges the queues that this node leads. A queue that has never had a message has no record. */
@@ -106,7 +109,8 @@ function judgeQueue(record: QueueRecord, queue: QueueSample, now: number): reado
   if (returns.count > 0) record.returnedAt = now;
   // One consumer may keep failing in a queue that the others keep empty.
   const isEmpty = isQuiet(queue) && now - record.returnedAt > GAP_MS_MAX;
-  const judges = record.judges ?? (isEmpty ? [] : newJudges());
+  const isPaused = queue.settings.pausedAt !== undefined;
+  const judges = isEmpty ? (record.judges ?? []) : judgesOf(record.judges ?? [], isPaused);
   record.judges = isEmpty ? undefined : judges;
   let moment: QueueMoment = { now, queue, before, returns, patience, groupTerm, found: [] };
   for (const [code, judge] of judges) {
@@ -144,10 +148,15 @@ function isQuiet({ ready, delayed, inFlight, dropped, lastRefusal }: QueueSample
   return ready + delayed + inFlight === 0 && dropped === undefined && lastRefusal === undefined;
 }
 
-function newJudges(): NonNullable<QueueRecord['judges']> {
-  return JUDGING_ORDER.flatMap((code) => {
+/** A pause ends the judges of the consumers' progress, so that its time does not count against them afterwards. */
+function judgesOf(earlier: Judges, isPaused: boolean): Judges {
+  const codes = isPaused ? PAUSED_ORDER : JUDGING_ORDER;
+  if (earlier.length === codes.length) return earlier;
+  return codes.flatMap((code) => {
     const Judge = WATCHED[code].ofQueue;
-    return Judge === undefined ? [] : [[code, new Judge()] as const];
+    return Judge === undefined
+      ? []
+      : [earlier.find(([one]) => one === code) ?? ([code, new Judge()] as const)];
   });
 }
 

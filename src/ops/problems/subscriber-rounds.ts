@@ -1,6 +1,7 @@
 import { Slice } from '../../base/slices.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { SubscriberSample } from '../../core/progress-types.ts';
+import { holdsWhilePaused } from './causes.ts';
 import { WATCHED, WATCHED_CODES } from './codes.ts';
 import { logKey, type FactsByCode, type Finding, type Findings, type WatchedCode } from './findings.ts';
 import type { SubscriberJudge, SubscriberMoment } from './judges/judge.ts';
@@ -52,13 +53,22 @@ export class SubscriberRounds implements Rounds {
         lag: Math.max(log.lastSequence + 1 - nextSequence, 0),
         nextRecord: async () => (await partition.readLog({ channel, fromSequence: nextSequence, max: 1 }))[0],
       };
-      const judges = this.#judges.getOrInsertComputed(identity, newJudges);
+      const judges = this.#judgesOf(identity, log.settings.pausedAt !== undefined);
       for (const [code, judge] of judges) {
         const facts = await judge.judge(moment);
         if (facts !== undefined) findings.push({ code, subject: logKey(source.channel), source, facts });
       }
     }
     return findings;
+  }
+
+  /** The time of a pause does not count against a subscriber, so the judges of its progress start again. */
+  #judgesOf(identity: SubscriberSample['identity'], isPaused: boolean): Judges {
+    const judges = this.#judges.getOrInsertComputed(identity, newJudges);
+    if (!isPaused) return judges;
+    const kept = judges.filter(([code]) => holdsWhilePaused(code));
+    this.#judges.set(identity, [...kept, ...newJudges().filter(([code]) => !holdsWhilePaused(code))]);
+    return kept;
   }
 }
 

@@ -2,6 +2,7 @@ import { showsChannel } from '../../connectors/kit/resources/resource-manager.ts
 import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
 import type { Json } from '../api/responses/json.ts';
 import { hasOrderedGroups } from '../groups/message-groups.ts';
+import { canBePaused, pausedAtOf } from '../pauses/paused.ts';
 import { ALIAS } from './aliases.ts';
 import { Graph } from './graph.ts';
 import { partitionDetails, readerDetails } from './partitions.ts';
@@ -17,6 +18,11 @@ import { bodyJson } from '../messages/decode/decoded-json.ts';
 const RELATED_MAX = 1_000;
 
 type Related = Json<'ResourceDetail'>['related'][number];
+
+function pauseActions({ parts }: ResourceView, resource: Resource): readonly ('pause' | 'resume')[] {
+  if (!canBePaused(resource)) return [];
+  return [pausedAtOf(parts.broker, resource) === undefined ? 'pause' : 'resume'];
+}
 
 /** A resource with the links in both directions, its consumers and its problems. */
 export async function detailOf(view: ResourceView, resource: Resource): Promise<Json<'ResourceDetail'>> {
@@ -60,7 +66,10 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     ...view.summaryOf(resource),
     subscriptions:
       resource.subscriptionCount?.() ?? (subscriberKinds.length > 0 ? counts.subscriptions : undefined),
-    actions: view.actionsOf(kind, role).filter((action) => action !== 'create'),
+    actions: [
+      ...view.actionsOf(kind, role).filter((action) => action !== 'create'),
+      ...pauseActions(view, resource),
+    ],
     related: [...outgoing, ...incoming].slice(0, RELATED_MAX),
     relatedTotal: outgoing.length + counts.incoming,
     ...(resource.partitions !== undefined && (await partitionDetails(view, resource, readers))),

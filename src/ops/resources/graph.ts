@@ -2,6 +2,7 @@ import { percentDecode } from '../../base/percent.ts';
 import { isVisible } from '../../connectors/kit/resources/resource-manager.ts';
 import type { Endpoint, Onward, Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
 import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.ts';
+import { pausedAtOf } from '../pauses/paused.ts';
 import { ALIAS } from './aliases.ts';
 import type { ResourceKey } from './types.ts';
 import { routingOf, type ResourceView } from './view.ts';
@@ -132,6 +133,9 @@ export class Graph {
   #add(resource: Resource): void {
     const { links, filter, endpoints = [], inactive, onward } = routingOf(resource);
     if (links.length + endpoints.length === 0) return;
+    // A pause stops what leaves a resource, and messages still arrive.
+    const outward =
+      inactive ?? (pausedAtOf(this.#view.parts.broker, resource) === undefined ? undefined : 'paused');
     const { edge } = this.#view.descriptionOf(resource.kind);
     const flow = resource.kind === ALIAS ? 'alias' : (edge ?? 'subscription');
     const label = filter === '' ? undefined : filter;
@@ -157,7 +161,7 @@ export class Graph {
           resource: key,
           route,
           carrier,
-          inactive,
+          inactive: outward,
           onward: next,
         });
       } else {
@@ -167,7 +171,15 @@ export class Graph {
     }
     for (const { kind, name, relation } of endpoints) {
       const to = { id: `${kind}:${name}`, kind, type: kind, name, role: 'endpoint' as const, edges: [] };
-      this.#connect({ from: own, to, relation, label: edge && label, resource: key, carrier, inactive });
+      this.#connect({
+        from: own,
+        to,
+        relation,
+        label: edge && label,
+        resource: key,
+        carrier,
+        inactive: outward,
+      });
     }
   }
 

@@ -2,13 +2,14 @@ import { inSlices } from '../../base/slices.ts';
 import { isAdministrator } from '../../connectors/kit/access/administrator.ts';
 import { isInternalSubscriptionName } from '../../core/channel-name.ts';
 import type { Json } from '../api/responses/json.ts';
-import { isReachedLimit, withLimitsReached } from '../problems/causes.ts';
+import { deliveriesOf, pausedAtOf } from '../pauses/paused.ts';
+import { holdsWhilePaused, isReachedLimit, withLimitsReached } from '../problems/causes.ts';
 import { STANDING, type StandingCode } from '../problems/codes.ts';
 import { describeFinding } from '../problems/describe.ts';
 import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.ts';
 import { lossWithoutConsumer, reprieveOf, warningOf } from '../problems/forecasts.ts';
 import type { ClusterFindings } from '../problems/monitor.ts';
-import { messages } from '../problems/words.ts';
+import { formatSpan, messages } from '../problems/words.ts';
 import { nodeIdOf, type Graph, type GraphNode } from './graph.ts';
 import { HeldDeadLetters } from './held-dead-letters.ts';
 import { Paths, type DeadLetterSources } from './paths.ts';
@@ -51,6 +52,30 @@ export function routeProblems(view: ResourceView, resource: Resource): readonly 
   const { type, name } = resource;
   const reason = view.whyWaiting(resource);
   return reason === undefined ? [] : [problem('route-waiting', `The ${type} '${name}' waits. ${reason}`)];
+}
+
+/** Empty unless an operator has paused the resource. A pause that will lose messages says when. */
+function pauseProblems(view: ResourceView, resource: Resource, subject: string): readonly Problem[] {
+  const { broker, clock } = view.parts;
+  const pausedAt = pausedAtOf(broker, resource);
+  if (pausedAt === undefined) return [];
+  const from = deliveriesOf(resource);
+  const queue = from?.kind === 'queue' ? broker.queueStats(from.channel) : undefined;
+  const { lag, oldestAgeMs = 0, inRate = 0 } = view.statsOf(resource);
+  const waiting = queue?.ready ?? lag ?? 0;
+  const forecast =
+    queue === undefined || waiting === 0
+      ? undefined
+      : lossWithoutConsumer(queue.settings, { ready: waiting, ageMs: oldestAgeMs, perSecond: inRate });
+  const backlog = waiting === 0 ? '' : `, with ${messages(waiting)} waiting`;
+  const lasted = formatSpan(Math.max(clock.now() - pausedAt, 0));
+  return [
+    {
+      code: 'paused',
+      message: `${subject} been paused for ${lasted}${backlog}.${warningOf(forecast)}`,
+      advice: STANDING.paused.advice + reprieveOf(forecast),
+    },
+  ];
 }
 
 function headerProblems(view: ResourceView, queue: Resource): readonly Problem[] {
@@ -118,7 +143,13 @@ export class Problems {
 
   /** Those that are judged by progress come first. */
   at(node: GraphNode, stats: ResourceStats): readonly Problem[] {
-    const standing = this.#standingAt(node, stats);
+    const pause =
+      node.resource === undefined ? [] : pauseProblems(this.#view, node.resource, 'Its deliveries have');
+    const isPaused = pause.length > 0;
+    const standing = [
+      ...pause,
+      ...this.#standingAt(node, stats).filter(({ code }) => code !== 'no-consumer' || !isPaused),
+    ];
     const carriers = new Set(node.edges.flatMap(({ from, carrier }) => (from === node && carrier) || []));
     const ofCarriers = [...carriers].flatMap((carrier) =>
       this.ofCarrier(carrier).map((one) => ({ ...one, related: { kind: carrier.kind, id: carrier.id } })),
@@ -129,7 +160,9 @@ export class Problems {
     return withLimitsReached(
       subjects.flatMap((subject) => this.#about(subject, isReachedLimit)),
       [
-        ...subjects.flatMap((subject) => this.#about(subject, (one) => !isReachedLimit(one))),
+        ...subjects.flatMap((subject) =>
+          this.#about(subject, (one) => !isReachedLimit(one) && (!isPaused || holdsWhilePaused(one.code))),
+        ),
         ...ofCarriers,
         ...standing.filter(({ code }) => code !== 'no-consumer' || !isResting),
       ],
@@ -138,6 +171,9 @@ export class Problems {
 
   /** What is wrong with a resource that is an edge of the graph. */
   ofCarrier(resource: Resource): readonly Problem[] {
+    const pause = pauseProblems(this.#view, resource, `The ${resource.type} '${resource.name}' has`);
+    if (pause.length > 0)
+      return [...this.#about(readerKey(resource), ({ code }) => holdsWhilePaused(code)), ...pause];
     if (routingOf(resource).inactive !== 'unconfirmed') return this.#about(readerKey(resource));
     const message = `The endpoint of the ${resource.type} '${resource.name}' has not confirmed it, and gets no messages. They are not kept for it.`;
     return [problem('unconfirmed', message)];

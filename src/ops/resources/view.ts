@@ -16,6 +16,7 @@ import { blockedOf } from '../groups/message-groups.ts';
 import type { GroupFacts } from '../services.ts';
 import type { Rates } from '../history/series.ts';
 import type { Json } from '../api/responses/json.ts';
+import { pausedAtOf } from '../pauses/paused.ts';
 import { aliasResources } from './aliases.ts';
 import { STRAY_QUEUE, strayQueues } from './stray-queues.ts';
 import type { Caller, ResourceServiceParts } from './types.ts';
@@ -175,6 +176,12 @@ export class ResourceView {
   }
 
   statsOf(resource: Resource): ResourceStats {
+    const pausedAt = pausedAtOf(this.parts.broker, resource);
+    const figures = this.#figuresOf(resource);
+    return pausedAt === undefined ? figures : { ...figures, pausedAt };
+  }
+
+  #figuresOf(resource: Resource): ResourceStats {
     const { broker, clock } = this.parts;
     const { inRate, outRate, deadLetterRate } = this.#ratesOf(this.historyKeyOf(resource));
     if (resource.usesLog) {

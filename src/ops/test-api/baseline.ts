@@ -122,12 +122,14 @@ export class Baseline {
     for (const [channel, settings] of queues) {
       const now = current.queues.get(channel);
       if (now === undefined) changes.push({ do: 'create-queue', channel, settings, ifMissing: true });
-      else if (!isDeepStrictEqual(now, settings)) changes.push({ do: 'update-queue', channel, settings });
+      else if (!isDeepStrictEqual(now, settings))
+        changes.push({ do: 'update-queue', channel, settings: { pausedAt: undefined, ...settings } });
     }
     for (const [channel, settings] of logs) {
       const now = current.logs.get(channel);
       if (now === undefined) changes.push({ do: 'create-log', channel, settings, ifMissing: true });
-      else if (!isDeepStrictEqual(now, settings)) changes.push({ do: 'update-log', channel, settings });
+      else if (!isDeepStrictEqual(now, settings))
+        changes.push({ do: 'update-log', channel, settings: { pausedAt: undefined, ...settings } });
     }
     for (const [alias, channel] of aliases)
       if (!current.aliases.has(alias)) changes.push({ do: 'set-alias', alias, channel });

@@ -20,6 +20,7 @@ export function isStuck({ code, since, until, readyAt, blocker }: Wait, now: num
   const isLong = (start: number | undefined): boolean => start !== undefined && now - start >= STUCK_AFTER_MS;
   switch (code) {
     case 'dead-letter-held':
+    case 'queue-paused':
       return true;
     case 'fault':
       return until === undefined || isLong(readyAt);
@@ -78,6 +79,8 @@ function causeOf(wait: Wait, moment: Moment): string {
       return limitOf(wait, moment);
     case 'paused':
       return `${count > 1 ? `all ${count} consumers are paused, among them ${who}` : `its only consumer, ${who}, is paused`}${end}: ${detail ?? 'no reason is known'}`;
+    case 'queue-paused':
+      return `an operator paused its deliveries ${ago}`;
     case 'in-flight-limit':
       return `the limit on messages in flight is reached, with ${count}, so polls return nothing`;
     case 'seeking':

@@ -12,6 +12,7 @@ import type { Scene } from './scene.ts';
 import { Sender } from './sender.ts';
 
 const WAIT_MS = 20;
+const PAUSES = 4;
 
 interface Seat {
   readonly consumer: Consumer;
@@ -120,6 +121,23 @@ class Rota {
   }
 }
 
+/** No delivery may be counted during a pause. Those whose bodies were being read when it began come before the first count. */
+async function interrupt(scene: Scene, { path, channel }: Queue, rota: Rota): Promise<void> {
+  const { broker } = scene.world;
+  const delivered = async (): Promise<number> =>
+    (await broker.api<{ delivered: number }>('GET', `/queues/${encodeURIComponent(channel)}`)).delivered;
+  for (let i = 0; i < PAUSES && !rota.isDone; i++) {
+    await broker.api('POST', `${path}/pause`, {});
+    const before = await delivered();
+    await sleep(WAIT_MS);
+    const during = (await delivered()) - before;
+    await broker.api('POST', `${path}/resume`, {});
+    if (during > 0)
+      throw new Violation('restless', `${channel} made ${during} deliveries while it was paused`);
+    await sleep(WAIT_MS);
+  }
+}
+
 export async function turns(scene: Scene, flow: Turns): Promise<void> {
   const queue = await createQueue(scene, flow.queue, { name: scene.name });
   const ledger = new Ledger(scene.name, [{ name: queue.name, isOrdered: flow.ending !== 'cancel' }], flow);
@@ -127,6 +145,7 @@ export async function turns(scene: Scene, flow: Turns): Promise<void> {
   const rota = new Rota(scene, flow, queue, ledger);
   let active = flow.members.length;
   for (const nodes of flow.members) scene.inBackground(() => rota.takeTurns(nodes).then(() => active--));
+  if (flow.isInterrupted) scene.inBackground(() => scene.toTheEnd(interrupt(scene, queue, rota)));
   let seen = 0;
   await scene.advanceUntil(
     () => active === 0,

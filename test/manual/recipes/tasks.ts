@@ -50,6 +50,16 @@ export const TASKS: Recipes = {
       },
     },
   },
+  'docs/tasks/pause.md': {
+    blocks: {
+      'polymq pause': { after: lacks('sqs.orders', 'JSON'), prints: 'Resumed the deliveries' },
+      '--state in-flight': {
+        before: `polymq send sqs.orders held
+          sqs ReceiveMessage '{"QueueUrl": "orders", "VisibilityTimeout": 600}'`,
+        after: 'polymq search sqs.parked held',
+      },
+    },
+  },
   'docs/tasks/order.md': {
     blocks: {
       'polymq peek': { prints: 'its message group is blocked' },

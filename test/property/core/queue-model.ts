@@ -171,7 +171,7 @@ export class QueueModel {
   /** Messages that waiting receivers will take need no room. They count with the average size. */
   #loadOf(channel: string): Load {
     const waiting = this.in(channel).filter((m) => m.state === 'ready' || m.state === 'arriving');
-    const demand = this.demand(channel);
+    const demand = this.settings(channel).pausedAt === undefined ? this.demand(channel) : 0;
     const messages = Math.max(waiting.length - demand, 0);
     const bytes = messages > 0 ? (bytesOf(waiting) * messages) / waiting.length : 0;
     return { messages, bytes, demand: Math.max(demand - waiting.length, 0) };
@@ -453,8 +453,9 @@ export class QueueModel {
     this.trim();
   }
 
-  /** Whether a channel is blocked: an ordered message group dispatches nothing while one of its messages is outstanding. */
+  /** Whether a channel is blocked: an ordered message group dispatches nothing while one of its messages is outstanding, and a paused queue nothing at all. */
   locked(channel: string): boolean {
+    if (this.exists(channel) && this.settings(channel).pausedAt !== undefined) return true;
     if (!isGroup(channel)) return false;
     return this.in(channel).some((m) => m.state === 'inFlight' || (m.state === 'delayed' && m.wasOut));
   }

@@ -400,6 +400,8 @@ export class QueueRun extends QueueRig {
     this.consumers = [];
     for (const wait of this.waits) wait.abort.abort();
     await this.settleDown();
+    for (const [base, { pausedAt }] of this.model.queues)
+      if (pausedAt !== undefined) await this.update(base, { pausedAt: undefined });
     for (const base of this.model.queues.keys()) {
       this.purge({ do: 'purge', channel: base, ready: false, delayed: true, inFlight: true });
       await this.settleDown();

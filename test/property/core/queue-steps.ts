@@ -134,6 +134,9 @@ export const VARIANTS: readonly Partial<QueueSettings>[] = [
   { expiredLeaseTo: 'origin' },
   { messageTtlMs: 500 },
   { deadLetter: { target: { route: 'test:nowhere' }, reasons: ALL } },
+  { pausedAt: 1 },
+  { pausedAt: 1 },
+  { pausedAt: undefined },
 ];
 
 const channel = fc.constantFrom(

@@ -141,6 +141,15 @@ export const ADMIN_API: Protocol = {
       api('POST queues/$a/move', { to: '$b' }),
       api('POST queues/$a/redrive', { to: '$b', filter: {} }),
     ].map((request) => audited(guarded('read $a, write $b', request, ...filled, queue('$b')))),
+    audited(guarded('manage $a', api('POST resources/native-queue/$a/pause', {}), ...filled)),
+    audited(
+      guarded(
+        'manage $a',
+        api('POST resources/native-queue/$a/resume', {}),
+        ...filled,
+        api('POST resources/native-queue/$a/pause', {}),
+      ),
+    ),
     guarded('write $a EventsStore', append, ...logged),
     guarded('read $a EventsStore', api('GET logs/$a/events'), ...logged),
     guarded('write $a Events', api('POST events/$a', messages)),
@@ -151,6 +160,7 @@ export const ADMIN_API: Protocol = {
     ...RESOURCE_SAMPLES,
     guarded('any $a', api('GET resources/native-queue/$a/history'), ...filled),
     audited(guarded('read kafka.$a', api('POST resources/kafka-topic/$a/records', {}), ...withRecord)),
+    audited(guarded('read kafka.~group.$b', api('POST resources/kafka-group/$b/pause', {}), ...committed)),
     audited(
       guarded(
         'read kafka.~group.$b, read kafka.$a',

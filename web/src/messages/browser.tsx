@@ -1,4 +1,4 @@
-import { useLayoutEffect, useState } from 'preact/hooks';
+import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
 import type { WaitReason } from '../api/gen/responses.ts';
 import type { Message, Pairs, Stats } from '../api/types.ts';
 import { bytes, count, moment, plural } from '../lib/format.ts';
@@ -13,7 +13,7 @@ import { BodyButton } from './body.tsx';
 import { MessageDrawer } from './message-drawer.tsx';
 import { filterOf, SearchForm } from './search-form.tsx';
 import { SelectionBar } from './selection-bar.tsx';
-import type { Selection } from './selection.ts';
+import { NOTHING_SELECTED, type Selection } from './selection.ts';
 import { stateOf, stateTitlesOf } from './terms.ts';
 import { useScan, type Scan, type Scope } from './use-scan.ts';
 import { ConnectionLink } from '../ui/connection-link.tsx';
@@ -94,11 +94,11 @@ export function MessageBrowser(props: {
   const { state = onlyState ?? 'ready', message } = params;
   const scope: Scope = { channel, state, filter: filterOf(params) };
   const scan = useScan(scope);
-  const [selection, setSelection] = useState<Selection>([]);
+  const [selection, setSelection] = useState(NOTHING_SELECTED);
   // A selection must not outlive the search that it was made in.
-  useLayoutEffect(() => setSelection([]), [JSON.stringify(scope)]);
+  useLayoutEffect(() => setSelection(NOTHING_SELECTED), [JSON.stringify(scope)]);
   const reload = (): void => {
-    setSelection([]);
+    setSelection(NOTHING_SELECTED);
     scan.restart();
   };
   const tabs = STATES.map(([key, figure]) => ({
@@ -117,6 +117,13 @@ export function MessageBrowser(props: {
         </button>
       </div>
       <Failure error={scan.error} />
+      {scan.messages.length > 0 && (
+        <StaleNote
+          scan={scan}
+          now={stats?.[STATES.find(([key]) => key === state)?.[1] ?? 'ready']}
+          reload={reload}
+        />
+      )}
       {scan.messages.length > 0 ? (
         <>
           <SelectionBar
@@ -129,13 +136,41 @@ export function MessageBrowser(props: {
           <MessageTable kind={kind} messages={scan.messages} selection={selection} select={setSelection} />
         </>
       ) : (
-        <NoMessages kind={kind} scope={scope} scan={scan} />
+        <NoMessages
+          kind={kind}
+          scope={scope}
+          scan={scan}
+          others={onlyState ? [] : tabs.filter(({ isCurrent }) => !isCurrent)}
+        />
       )}
       <ScanStatus scan={scan} isSearch={scope.filter !== undefined} />
       {message !== undefined && (
         <MessageDrawer key={message} kind={kind} scope={scope} messageRef={message} reload={reload} />
       )}
     </Card>
+  );
+}
+
+/** The list is read once, and the counts on the tabs are read again and again. */
+function StaleNote(props: {
+  readonly scan: Scan;
+  readonly now: number | undefined;
+  readonly reload: () => void;
+}) {
+  const { scan, now, reload } = props;
+  // The first count after a read may be older than the list, so only a change of the count shows that the queue has changed.
+  const atRead = useMemo(() => now, [scan.readAt]);
+  if (now === undefined || now === atRead || now === scan.total) return null;
+  return (
+    <p class="selection" role="status">
+      <span>
+        This list is from {moment(scan.readAt)}, when there were {plural(scan.total)}. Now there are{' '}
+        {count(now)}.
+      </span>
+      <button class="small" onClick={reload}>
+        Read it again
+      </button>
+    </p>
   );
 }
 
@@ -147,27 +182,31 @@ function MessageTable(props: {
 }) {
   const { kind, messages, selection, select } = props;
   const shown = messages.map(({ ref }) => ref);
-  const selected = new Set(selection === 'all' ? shown : selection);
-  const isAll = selected.size === shown.length;
+  const listed = new Set(selection.refs);
+  const isSelected = (ref: string): boolean => listed.has(ref) !== selection.isAll;
+  const isAll = shown.every(isSelected);
   const toggle = (ref: string): void =>
-    select(shown.filter((other) => selected.has(other) !== (other === ref)));
+    select({ ...selection, refs: [...listed.symmetricDifference(new Set([ref]))] });
   const columns: readonly Column<Message>[] = [
     {
       title: 'Select',
       look: 'control',
       header: (
-        <input
-          type="checkbox"
-          aria-label="Select all shown"
-          checked={isAll}
-          onChange={() => select(isAll ? [] : shown)}
-        />
+        <label class="select-all">
+          <input
+            type="checkbox"
+            aria-label="Select all shown"
+            checked={isAll}
+            onChange={() => select({ isAll: false, refs: isAll ? [] : shown })}
+          />
+          <span aria-hidden="true">Select all shown</span>
+        </label>
       ),
       show: ({ ref, messageId }) => (
         <input
           type="checkbox"
           aria-label={`Select message ${messageId}`}
-          checked={selected.has(ref)}
+          checked={isSelected(ref)}
           onChange={() => toggle(ref)}
         />
       ),
@@ -203,19 +242,32 @@ function NoMessages({
   kind,
   scope: { channel, state, filter },
   scan,
+  others,
 }: {
   readonly kind: string | undefined;
   readonly scope: Scope;
+  /** The tabs of the other states. */
+  readonly others: readonly { readonly title: string; readonly href: string }[];
   readonly scan: Scan;
 }) {
   if (scan.status !== 'finished') return scan.status === 'running' ? <Loading /> : null;
-  if (filter !== undefined) return <Empty icon="search" title="No matches" />;
   const known = STATES.find(([key]) => key === state)?.[0];
+  const term = known === undefined ? state : stateOf({ state: known }, kind);
+  if (filter !== undefined)
+    return (
+      <Empty icon="search" title="No matches">
+        <p>Only the {term} messages were searched.</p>
+        <p class="row">
+          {others.map(({ title, href }) => (
+            <a key={title} class="button" href={href}>
+              Search {title}
+            </a>
+          ))}
+        </p>
+      </Empty>
+    );
   return (
-    <Empty
-      icon="queue"
-      title={`No ${known === undefined ? state : stateOf({ state: known }, kind)} messages`}
-    >
+    <Empty icon="queue" title={`No ${term} messages`}>
       {state === 'ready' && (
         <>
           <p>Send one from a terminal:</p>
@@ -233,8 +285,8 @@ function ScanStatus({ scan, isSearch }: { readonly scan: Scan; readonly isSearch
     <div class="card-footer">
       <span role="status">
         {isSearch
-          ? `${count(messages.length)} found · searched ${count(examined)} of ${plural(total)}`
-          : `${count(messages.length)} of ${plural(total)}`}
+          ? `${count(messages.length)} found · searched ${count(examined)} of ${plural(Math.max(examined, total))}`
+          : `${count(messages.length)} of ${plural(Math.max(messages.length, total))}`}
         {partlyDecoded > 0 && ` · ${count(partlyDecoded)} could be decoded only in part`}
       </span>
       {isSearch && status !== 'finished' && (

@@ -107,7 +107,8 @@ export function requestOf(draft: Draft): object {
   );
   // The user types the delay in seconds.
   const delayMs = delay === undefined ? undefined : Math.round(Number(delay) * 1000);
-  if (Number.isNaN(delayMs)) throw new Error('The delay must be a number of seconds.');
+  if (delayMs !== undefined && !(delayMs >= 0))
+    throw new Error('The delay must be a number of seconds, 0 or more.');
   return {
     body: attachment?.body ?? editable?.read(text) ?? text,
     bodyEncoding: attachment?.bodyEncoding,

@@ -27,7 +27,8 @@ export function EditAndRedrive({ scope, message, reload, close }: Props) {
   const before = Object.entries(message.attributes);
   const isEscaped = before.flat().some((one) => hasUnsafe(one));
   const [body, setBody] = useState(text?.shown ?? '');
-  const [attributes, setAttributes] = useState<PairList>(isEscaped ? converted(before, escaped) : before);
+  const [initial] = useState<PairList>(isEscaped ? converted(before, escaped) : before);
+  const [attributes, setAttributes] = useState(initial);
   const [to, setTo] = useState('');
   const submit = async (signal: AbortSignal): Promise<void> => {
     const edit = {
@@ -35,11 +36,31 @@ export function EditAndRedrive({ scope, message, reload, close }: Props) {
       ...changesOf(before, isEscaped ? converted(attributes, unescaped) : attributes),
     };
     const options = { ...(Object.keys(edit).length > 0 && { edit }), ...(to !== '' && { to }) };
-    notify(await changeMessages({ scope, selection: [message.ref], route: 'redrive', options }, signal));
+    const selection = { isAll: false, refs: [message.ref] };
+    const change = {
+      scope: { ...scope, state: message.state },
+      selection,
+      route: 'redrive',
+      options,
+    } as const;
+    notify(await changeMessages(change, signal));
     reload();
   };
   return (
-    <FormDialog title="Edit and redrive" isDrawer button="Redrive" submit={submit} close={close}>
+    <FormDialog
+      title="Edit and redrive"
+      isDrawer
+      button="Redrive"
+      hasInput={body !== (text?.shown ?? '') || attributes !== initial}
+      submit={submit}
+      close={close}
+    >
+      {message.state === 'in-flight' && (
+        <p>
+          A consumer holds this message, and may still be working on it. A redrive takes it from that
+          consumer.
+        </p>
+      )}
       {text === undefined ? (
         <p>
           The body has {bytes(message.bytes)}, which is too large to edit here, so it stays as it is. To
@@ -56,13 +77,20 @@ export function EditAndRedrive({ scope, message, reload, close }: Props) {
       )}
       <PairsField
         label="Attributes"
-        help={isEscaped ? ESCAPES_HELP : ''}
+        help={[typesHelp(message), isEscaped ? ESCAPES_HELP : ''].join(' ')}
         pairs={attributes}
         set={setAttributes}
       />
       <TargetField value={to} set={setTo} required={message.deadLetter?.source === undefined} />
     </FormDialog>
   );
+}
+
+function typesHelp({ attributeTypes = {} }: Message): string {
+  const typed = Object.entries(attributeTypes).filter(([, type]) => type.toLowerCase() !== 'string');
+  return typed.length === 0
+    ? ''
+    : `These are not text: ${typed.map(([name, type]) => `${name} (${type})`).join(', ')}.`;
 }
 
 function converted(pairs: PairList, convert: (text: string) => string): PairList {

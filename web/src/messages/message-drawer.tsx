@@ -55,9 +55,7 @@ export function MessageDrawer({
             <Icon name="trace" /> Show trace
           </a>
           {target && <button onClick={() => setCopying(true)}>Send a copy</button>}
-          {message.state !== 'in-flight' && (
-            <button onClick={() => setEditing(true)}>Edit and redrive</button>
-          )}
+          <button onClick={() => setEditing(true)}>Edit and redrive</button>
         </div>
       )}
     </Dialog>

@@ -1,10 +1,12 @@
 import { useState } from 'preact/hooks';
+import type { ActionStatement } from '../api/gen/responses.ts';
 import { count, plural } from '../lib/format.ts';
-import { useTask } from '../lib/use-task.ts';
+import { useDebounced, useTask } from '../lib/use-task.ts';
 import { NameField } from '../resources/form-fields.tsx';
-import { FormDialog } from '../ui/dialog.tsx';
+import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
+import { Labelled } from '../ui/inputs.tsx';
 import { Failure, notify } from '../ui/states.tsx';
-import { changeMessages, downloadMessages, type Selection } from './selection.ts';
+import { changeMessages, downloadMessages, rehearseChange, type Selection } from './selection.ts';
 import type { Scan, Scope } from './use-scan.ts';
 
 interface Props {
@@ -18,9 +20,11 @@ interface Props {
 type Route = 'redrive' | 'delete-messages';
 
 function describe({ scope, selection }: Props): string {
-  if (selection !== 'all') return plural(selection.length);
+  const { isAll, refs } = selection;
+  if (!isAll) return plural(refs.length);
   // No number, because more may have arrived since the list was read.
-  return `all ${scope.filter === undefined ? scope.state : 'matching'} messages`;
+  const all = `all ${scope.filter === undefined ? scope.state : 'matching'} messages`;
+  return refs.length === 0 ? all : `${all} except ${count(refs.length)}`;
 }
 
 /** What can be done with the selected messages. */
@@ -28,8 +32,8 @@ export function SelectionBar(props: Props) {
   const { scope, selection, select } = props;
   const [route, setRoute] = useState<Route>();
   const download = useTask();
-  const isEmpty = selection !== 'all' && selection.length === 0;
-  const isLocked = isEmpty || scope.state === 'in-flight';
+  const { isAll } = selection;
+  const isEmpty = !isAll && selection.refs.length === 0;
   const save = (): void =>
     download.run(async (signal) =>
       notify(`Downloaded ${plural(await downloadMessages(scope, selection, signal))}.`),
@@ -39,23 +43,17 @@ export function SelectionBar(props: Props) {
       <div class={isEmpty ? 'selection' : 'selection active'}>
         <span>
           {isEmpty ? 'Nothing selected' : `Selected: ${describe(props)}`}
-          {scope.state !== 'in-flight' && (
-            <button class="link" onClick={() => select(selection === 'all' ? [] : 'all')}>
-              {selection === 'all'
-                ? 'Clear selection'
-                : scope.filter === undefined
-                  ? 'Select all'
-                  : 'Select all matches'}
-            </button>
-          )}
+          <button class="link" onClick={() => select({ isAll: !isAll, refs: [] })}>
+            {isAll ? 'Clear selection' : scope.filter === undefined ? 'Select all' : 'Select all matches'}
+          </button>
         </span>
-        <button class="small" disabled={isLocked} onClick={() => setRoute('redrive')}>
+        <button class="small" disabled={isEmpty} onClick={() => setRoute('redrive')}>
           Redrive
         </button>
         <button class="small" disabled={isEmpty} aria-disabled={download.isBusy} onClick={save}>
           Download
         </button>
-        <button class="small" disabled={isLocked} onClick={() => setRoute('delete-messages')}>
+        <button class="small" disabled={isEmpty} onClick={() => setRoute('delete-messages')}>
           Delete selected
         </button>
       </div>
@@ -90,18 +88,46 @@ export function TargetField({
   );
 }
 
+/** The most messages a second. An empty field sets no limit. */
+export function RateField({ value, set }: { readonly value: string; readonly set: (value: string) => void }) {
+  return (
+    <Labelled
+      label="Messages per second"
+      help="Leave it empty for no limit. Keep this page open until it has finished."
+    >
+      {(control) => (
+        <input
+          {...control}
+          type="number"
+          min={1}
+          step={1}
+          value={value}
+          onInput={(event) => set(event.currentTarget.value)}
+        />
+      )}
+    </Labelled>
+  );
+}
+
 function ChangeDialog(props: Props & { readonly route: Route; readonly close: () => void }) {
   const { scope, scan, selection, route, reload, close } = props;
   const [to, setTo] = useState('');
+  const [rate, setRate] = useState('');
   const [done, setDone] = useState<number>();
-  const submit = async (signal: AbortSignal): Promise<void> => {
-    notify(
-      await changeMessages(
-        { scope, selection, route, options: to === '' ? {} : { to }, progress: setDone },
-        signal,
-      ),
-    );
+  const target = useDebounced(to);
+  const change = (options: { readonly to: string; readonly rate: string }) => ({
+    scope,
+    selection,
+    route,
+    options: {
+      ...(options.to !== '' && { to: options.to }),
+      ...(options.rate !== '' && { rate: Number(options.rate) }),
+    },
+  });
+  const act = async (signal: AbortSignal): Promise<ActionStatement> => {
+    const summary = await changeMessages({ ...change({ to, rate }), progress: setDone }, signal);
     reload();
+    return { dryRun: false, summary, details: [] };
   };
   const cancel = (): void => {
     close();
@@ -109,23 +135,26 @@ function ChangeDialog(props: Props & { readonly route: Route; readonly close: ()
   };
   const verb = route === 'redrive' ? 'Redrive' : 'Delete';
   return (
-    <FormDialog
+    <ConfirmDialog
       title={`${verb} ${describe(props)}?`}
       button={verb}
       isDangerous={route !== 'redrive'}
-      submit={submit}
+      dryRun={(signal) => rehearseChange(change({ to: target, rate: '' }), signal)}
+      dryRunKey={target}
+      act={act}
       close={cancel}
     >
-      {route === 'redrive' ? (
-        <TargetField
-          value={to}
-          set={setTo}
-          required={!scan.messages.some(({ deadLetter }) => deadLetter?.source !== undefined)}
-        />
-      ) : (
-        <p>Deleted messages cannot be restored. Download them first if you may need them.</p>
+      {route === 'redrive' && (
+        <>
+          <TargetField
+            value={to}
+            set={setTo}
+            required={!scan.messages.some(({ deadLetter }) => deadLetter?.source !== undefined)}
+          />
+          <RateField value={rate} set={setRate} />
+        </>
       )}
       <p role="status">{done !== undefined && `${count(done)} done`}</p>
-    </FormDialog>
+    </ConfirmDialog>
   );
 }

@@ -1,11 +1,17 @@
 import { api, hasStatus, queuePath } from '../api/client.ts';
+import type { ActionStatement } from '../api/gen/responses.ts';
 import type { Message, MessageStep } from '../api/types.ts';
 import { download } from '../lib/download.ts';
 import { count, plural } from '../lib/format.ts';
 import type { Scope } from './use-scan.ts';
 
-/** The `ref` of each selected message, or all messages that match the search. */
-export type Selection = readonly string[] | 'all';
+/** The messages of `refs`, or with `isAll` all other messages that match the search. */
+export interface Selection {
+  readonly isAll: boolean;
+  readonly refs: readonly string[];
+}
+
+export const NOTHING_SELECTED: Selection = { isAll: false, refs: [] };
 
 /** The API's limit for one request. */
 const REFS_MAX = 1000;
@@ -22,7 +28,7 @@ interface Change {
   readonly scope: Scope;
   readonly selection: Selection;
   readonly route: 'redrive' | 'delete-messages';
-  readonly options?: object;
+  readonly options: { readonly to?: string; readonly rate?: number; readonly edit?: object };
   readonly progress?: (done: number) => void;
 }
 
@@ -31,23 +37,35 @@ const SKIPPED: Readonly<Record<string, string>> = {
   'in-flight': 'held by a consumer',
 };
 
+function bodyOf({ scope: { filter = {}, state }, selection: { isAll, refs }, options }: Change): object {
+  return { ...(isAll ? { filter, except: refs } : { refs }), state, ...options };
+}
+
+/** What `changeMessages` would do, in the broker's words. */
+export async function rehearseChange(change: Change, signal: AbortSignal): Promise<ActionStatement> {
+  const body = { ...bodyOf(change), dryRun: true };
+  const path = `${queuePath(change.scope.channel)}/${change.route}`;
+  return (await api<{ report: ActionStatement }>(path, { body, signal })).report;
+}
+
 /**
- * Redrives or deletes messages in steps, and returns a summary. It throws the summary if a message failed. `signal` stops it
+ * Redrives or deletes messages in steps, and returns a summary. It throws the summary if a message failed, or if all were skipped. `signal` stops it
  * between steps, so that the summary counts everything that was changed.
  */
-export async function changeMessages(
-  { scope, selection, route, options, progress }: Change,
-  signal: AbortSignal,
-): Promise<string> {
+export async function changeMessages(change: Change, signal: AbortSignal): Promise<string> {
+  const { scope, selection, route, options, progress } = change;
+  const refs = selection.isAll ? [] : [...selection.refs];
   const skipped = new Map<string, number>();
-  let [done, offset, hasFailed] = [0, 0, false];
+  let done = 0;
+  let hasFailed = false;
   let cursor: string | undefined;
   do {
-    const part =
-      selection === 'all'
-        ? { filter: scope.filter ?? {}, state: scope.state, cursor }
-        : { refs: selection.slice(offset, (offset += REFS_MAX)) };
-    const step = await api<Step>(`${queuePath(scope.channel)}/${route}`, { body: { ...part, ...options } });
+    const part = selection.isAll
+      ? { cursor }
+      : { refs: refs.splice(0, Math.min(options.rate ?? REFS_MAX, REFS_MAX)) };
+    const step = await api<Step>(`${queuePath(scope.channel)}/${route}`, {
+      body: { ...bodyOf(change), ...part },
+    });
     for (const { status, error } of step.results) {
       const reason = error ?? SKIPPED[status];
       if (reason !== undefined) skipped.set(reason, (skipped.get(reason) ?? 0) + 1);
@@ -56,12 +74,12 @@ export async function changeMessages(
     done += step.done;
     progress?.(done);
     cursor = step.cursor;
-  } while (!signal.aborted && (selection === 'all' ? cursor !== undefined : offset < selection.length));
+  } while (!signal.aborted && (cursor !== undefined || refs.length > 0));
   const summary = [
     `${route === 'redrive' ? 'Redrove' : 'Deleted'} ${plural(done)}.`,
     ...[...skipped].map(([reason, number]) => `Skipped ${count(number)}: ${reason.replace(/\.$/, '')}.`),
   ].join(' ');
-  if (hasFailed) throw new Error(summary);
+  if (hasFailed || (done === 0 && skipped.size > 0)) throw new Error(summary);
   return summary;
 }
 
@@ -74,8 +92,8 @@ async function* wholeMessages(
   selection: Selection,
   signal: AbortSignal,
 ): AsyncGenerator<Message> {
-  if (selection !== 'all') {
-    for (const ref of selection) {
+  if (!selection.isAll) {
+    for (const ref of selection.refs) {
       try {
         yield await api<Message>(messagePath(channel, ref), { signal });
       } catch (error) {
@@ -90,7 +108,7 @@ async function* wholeMessages(
       body: { filter, state, cursor, whole: true, max: REFS_MAX },
       signal,
     });
-    yield* step.messages;
+    yield* step.messages.filter(({ ref }) => !selection.refs.includes(ref));
     cursor = step.cursor;
   } while (cursor !== undefined);
 }

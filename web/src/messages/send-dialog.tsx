@@ -37,7 +37,8 @@ export function SendDialog(props: {
   readonly close: () => void;
 }) {
   const { resource, original, sent, close } = props;
-  const [draft, setDraft] = useState(() => (original ? copyOf(original, resource) : EMPTY_DRAFT));
+  const [initial] = useState(() => (original ? copyOf(original, resource) : EMPTY_DRAFT));
+  const [draft, setDraft] = useState(initial);
   const change = (part: Partial<Draft>): void => setDraft((before) => ({ ...before, ...part }));
   const nameField = presentationOf(resource.kind)?.nameField;
   const [id, setId] = useState(resource.id);
@@ -56,7 +57,7 @@ export function SendDialog(props: {
     ? `Send a ${original ? 'copy' : 'message'}`
     : `Send ${original ? 'a copy ' : ''}to ${nameOf(resource)}`;
   return (
-    <FormDialog title={title} isDrawer button="Send" submit={send} close={close}>
+    <FormDialog title={title} isDrawer button="Send" hasInput={draft !== initial} submit={send} close={close}>
       {nameField && <TextField {...nameField} required value={id} set={setId} />}
       <BodyField draft={draft} change={change} />
       <SchemaFields resource={resource} draft={draft} change={change} />

@@ -16,6 +16,8 @@ interface Progress {
   readonly examined: number;
   readonly partlyDecoded: number;
   readonly total: number;
+  /** Unix ms when the last step was answered. */
+  readonly readAt: number;
   /** Where to continue. */
   readonly cursor?: string | undefined;
   readonly status: 'running' | 'paused' | 'finished';
@@ -28,7 +30,14 @@ export interface Scan extends Progress {
   readonly restart: () => void;
 }
 
-const START: Progress = { messages: [], examined: 0, partlyDecoded: 0, total: 0, status: 'running' };
+const START: Progress = {
+  messages: [],
+  examined: 0,
+  partlyDecoded: 0,
+  total: 0,
+  readAt: 0,
+  status: 'running',
+};
 
 function step(
   { channel, state, filter }: Scope,
@@ -66,6 +75,7 @@ export function useScan(scope: Scope): Scan {
           examined: now.examined + examined,
           partlyDecoded: now.partlyDecoded + partlyDecoded,
           total,
+          readAt: Date.now(),
           cursor,
           status: cursor === undefined ? 'finished' : unfinished,
         };

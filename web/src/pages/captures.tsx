@@ -62,7 +62,11 @@ export function CapturesPage({ params: { protocol = '', search = '', page } }: {
         </div>
         <Await of={list}>
           {({ captures }) => (
-            <CaptureTable captures={captures.filter(matches).reverse()} offset={offsetOf(page)} />
+            <CaptureTable
+              captures={captures.filter(matches).reverse()}
+              total={captures.length}
+              offset={offsetOf(page)}
+            />
           )}
         </Await>
       </Card>
@@ -75,7 +79,7 @@ export function CapturesPage({ params: { protocol = '', search = '', page } }: {
           close={() => setClearing(false)}
         >
           <p>
-            This deletes all captured messages
+            This deletes {plural(list.data?.captures.length ?? 0)}: all captured messages
             {protocol !== '' && ` of the type ${PROTOCOLS[protocol] ?? protocol}`}, whatever the search shows.
           </p>
         </FormDialog>
@@ -86,12 +90,21 @@ export function CapturesPage({ params: { protocol = '', search = '', page } }: {
 
 function CaptureTable({
   captures,
+  total,
   offset,
 }: {
   readonly captures: readonly Capture[];
+  /** Their number before the search. */
+  readonly total: number;
   readonly offset: number;
 }) {
   const [opened, setOpened] = useState<Capture>();
+  if (captures.length === 0 && total > 0)
+    return (
+      <Empty icon="search" title="No matches">
+        <p>The search has looked at {plural(total)}.</p>
+      </Empty>
+    );
   if (captures.length === 0)
     return (
       <Empty icon="mail" title="No captured messages">

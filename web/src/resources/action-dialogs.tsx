@@ -1,18 +1,15 @@
 import { useState } from 'preact/hooks';
 import { api, queuePath, resourcePath } from '../api/client.ts';
-import type { ActionReport } from '../api/gen/responses.ts';
+import type { ActionReport, ActionStatement, MoveResult, PauseReport } from '../api/gen/responses.ts';
 import type { Resource } from '../api/types.ts';
 import { nameOf, plural } from '../lib/format.ts';
 import { linkTo } from '../lib/route.ts';
+import { useDebounced } from '../lib/use-task.ts';
+import { RateField } from '../messages/selection-bar.tsx';
 import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
-import { FormDialog } from '../ui/dialog.tsx';
-import { notify } from '../ui/states.tsx';
 import { dryRun, reported } from './actions.ts';
 import { NameField } from './form-fields.tsx';
 import { listOf } from './lists.tsx';
-
-/** The most messages that the API moves in one request. */
-const MOVE_MESSAGES_MAX = 1000;
 
 interface Props {
   readonly resource: Resource;
@@ -35,7 +32,7 @@ export function PurgeDialog({ resource, close }: Props) {
 }
 
 /** Pauses a route, or resumes a paused one. */
-export function PauseDialog({ resource, close }: Props) {
+export function RoutePauseDialog({ resource, close }: Props) {
   const { kind, id } = resource;
   const [paused] = useState(resource.definition['paused'] !== true);
   const verb = paused ? 'Pause' : 'Resume';
@@ -73,36 +70,71 @@ export function DeleteDialog({ resource, close }: Props) {
   );
 }
 
+/** Pauses the deliveries of a queue, stream, subscription or consumer group, or resumes them. */
+export function PauseDialog({ resource, close }: Props) {
+  const [action] = useState(resource.stats.pausedAt === undefined ? 'pause' : 'resume');
+  const path = `${resourcePath(resource)}/${action}`;
+  const verb = action === 'pause' ? 'Pause' : 'Resume';
+  return (
+    <ConfirmDialog
+      title={`${verb} ${nameOf(resource)}?`}
+      button={verb}
+      isDangerous={false}
+      dryRun={(signal) => api<PauseReport>(path, { body: { dryRun: true }, signal })}
+      act={() => api<PauseReport>(path, { body: {} })}
+      close={close}
+    />
+  );
+}
+
+const NO_TARGET = { dryRun: true, summary: 'Choose a target to see what would be moved.', details: [] };
+
 export function MoveDialog({ resource, close }: Props) {
   const [to, setTo] = useState('');
+  const [rate, setRate] = useState('');
   const [moved, setMoved] = useState(0);
-  const move = async (signal: AbortSignal): Promise<void> => {
-    const path = queuePath(resource.channel ?? '');
+  const target = useDebounced(to);
+  const path = queuePath(resource.channel ?? '');
+  const rehearse = async (signal: AbortSignal): Promise<ActionStatement> => {
+    if (target === '') return NO_TARGET;
+    const body = { to: target, dryRun: true };
+    return (await api<{ report: ActionStatement }>(`${path}/move`, { body, signal })).report;
+  };
+  const move = async (signal: AbortSignal): Promise<ActionStatement> => {
     // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
     const { ready } = await api<{ ready: number }>(path);
     const warnings = new Set<string>();
     let total = 0;
     do {
-      const body = { to, max: Math.max(1, Math.min(ready - total, MOVE_MESSAGES_MAX)) };
-      const step = await api<{ moved: number; warnings?: readonly string[] }>(`${path}/move`, { body });
+      const body = { to, max: Math.max(1, ready - total), ...(rate !== '' && { rate: Number(rate) }) };
+      const step = await api<MoveResult>(`${path}/move`, { body });
       for (const warning of step.warnings ?? []) warnings.add(`Warning: ${warning}`);
       if (step.moved === 0) break;
       setMoved((total += step.moved));
     } while (total < ready && !signal.aborted);
-    notify([`Moved ${plural(total)}.`, ...warnings].join(' '));
+    return { dryRun: false, summary: `Moved ${plural(total)}.`, details: [...warnings] };
   };
   return (
-    <FormDialog title="Move all ready messages" button="Move" submit={move} close={close}>
+    <ConfirmDialog
+      title="Move all ready messages"
+      button="Move"
+      isDangerous={false}
+      dryRun={rehearse}
+      dryRunKey={target}
+      act={move}
+      close={close}
+    >
       <NameField
         label="Target queue or topic"
-        help="Its channel name, with its protocol's prefix."
+        help="The channel name of a queue, topic or exchange, with its protocol's prefix."
         filter={{ role: 'queue,topic' }}
         use="channel"
         required
         value={to}
         set={setTo}
       />
+      <RateField value={rate} set={setRate} />
       <p role="status">{moved > 0 && `${plural(moved)} so far…`}</p>
-    </FormDialog>
+    </ConfirmDialog>
   );
 }

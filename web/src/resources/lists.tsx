@@ -54,6 +54,7 @@ const NAME: Column<Resource> = {
   show: (resource) => (
     <>
       <a href={linkTo(resource.kind, resource.id)}>{nameOf(resource)}</a> <small>{scopeOf(resource)}</small>{' '}
+      {resource.stats.pausedAt !== undefined && <span class="badge warning">paused</span>}{' '}
       <DeadLetterCount of={resource} />
     </>
   ),

@@ -16,7 +16,7 @@ import { RecentEvents } from '../trace/trace-page.tsx';
 import { Icon } from '../ui/icon.tsx';
 import { Card, PageHeader, Tabs, TypeMark } from '../ui/layout.tsx';
 import { Await } from '../ui/states.tsx';
-import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog } from './action-dialogs.tsx';
+import { DeleteDialog, MoveDialog, PauseDialog, PurgeDialog, RoutePauseDialog } from './action-dialogs.tsx';
 import { Details } from './details.tsx';
 import { CreateDialog, EditDialog } from './form-dialogs.tsx';
 import { Groups } from './groups.tsx';
@@ -26,6 +26,8 @@ import { ProblemAlerts } from './problem-views.tsx';
 const ACTIONS = [
   { action: 'pause', title: 'Pause', Dialog: PauseDialog },
   { action: 'resume', title: 'Resume', Dialog: PauseDialog },
+  { action: 'pause-route', title: 'Pause', Dialog: RoutePauseDialog },
+  { action: 'resume-route', title: 'Resume', Dialog: RoutePauseDialog },
   { action: 'update', title: 'Edit', Dialog: EditDialog },
   { action: 'move', title: 'Move', Dialog: MoveDialog },
   { action: 'reset-offsets', title: 'Reset offsets', Dialog: ResetDialog },
@@ -34,7 +36,7 @@ const ACTIONS = [
 ];
 
 function actionsOf({ kind, actions, stats, definition }: ResourceDetail): readonly string[] {
-  if (kind === 'route') return [...actions, definition['paused'] === true ? 'resume' : 'pause'];
+  if (kind === 'route') return [...actions, definition['paused'] === true ? 'resume-route' : 'pause-route'];
   return stats.ready === undefined ? actions : [...actions, 'move'];
 }
 

@@ -9,11 +9,13 @@ interface DialogProps {
   readonly close: () => void;
   /** A panel at the side of the window. */
   readonly isDrawer?: boolean;
+  /** The user has typed something, so Escape asks before it closes the dialog. */
+  readonly hasInput?: boolean;
   readonly children: ComponentChildren;
 }
 
 /** A modal dialog. The browser keeps the focus inside it, and returns the focus when it closes. */
-export function Dialog({ title, close, isDrawer = false, children }: DialogProps) {
+export function Dialog({ title, close, isDrawer = false, hasInput = false, children }: DialogProps) {
   const element = useRef<HTMLDialogElement>(null);
   const titleId = useId();
   useLayoutEffect(() => {
@@ -22,8 +24,20 @@ export function Dialog({ title, close, isDrawer = false, children }: DialogProps
     dialog?.querySelector<HTMLElement>('input:enabled, textarea, select:enabled')?.focus();
     return () => dialog?.close();
   }, []);
+  // A browser closes the dialog at a second Escape even if `cancel` is prevented, so the key itself is stopped.
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape' || !hasInput || event.defaultPrevented) return;
+    event.preventDefault();
+    if (confirm('Discard what you have typed?')) close();
+  };
   return (
-    <dialog ref={element} class={isDrawer ? 'drawer' : undefined} aria-labelledby={titleId} onCancel={close}>
+    <dialog
+      ref={element}
+      class={isDrawer ? 'drawer' : undefined}
+      aria-labelledby={titleId}
+      onCancel={close}
+      onKeyDown={onKeyDown}
+    >
       <div class="dialog-header">
         <h2 id={titleId}>{title}</h2>
         <button class="plain" aria-label="Close" onClick={close}>

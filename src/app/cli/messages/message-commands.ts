@@ -9,6 +9,7 @@ import { addRecordOptions, listRecords, rejectRecordOptions, type RecordOptions 
 import { fieldsOf, responses } from '../client/response-fields.ts';
 import { countOf, table, type Column } from '../terminal/table.ts';
 import { Warnings, warningsField, warnOfNamesakes } from '../broker/warnings.ts';
+import { printDryRun } from './dry-run.ts';
 import { escapeLine } from '../../../base/terminal-text.ts';
 
 export const message = v.looseObject(fieldsOf(responses.LogEvent, 'id', 'body', 'bodyEncoding', 'sequence'));
@@ -121,14 +122,20 @@ function purgeCommand(program: Command, terminal: Terminal): void {
 function moveCommand(program: Command, terminal: Terminal): void {
   const command = addApi(program.command('move <from> <to>'), terminal)
     .description(
-      'move the ready messages of a queue to another queue or a topic, for example to retry dead letters',
+      'move the ready messages of a queue to another queue, a topic or an exchange, for example to retry dead letters',
     )
     .option('-n, --max <count>', 'maximum number of messages (default: all that are ready now)', whole)
+    .option('--rate <count>', 'move at most this many messages a second', whole)
+    .option('--dry-run', 'say what would happen, and change nothing')
     .option('--json', 'print the result as JSON')
     .action(async (from: string, to: string) => {
-      const { max, json } = command.opts<Json & { max?: number }>();
+      const { max, rate, dryRun, json } = command.opts<
+        Json & { max?: number; rate?: number; dryRun?: boolean }
+      >();
       const api = new ApiClient(command);
       await warnOfNamesakes(api, terminal, from);
+      if (dryRun === true)
+        return printDryRun(api, terminal, { path: `queues/${inPath(from)}/move`, body: { to, max }, json });
       // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
       const { ready } = await api.get(stats, `queues/${inPath(from)}`);
       const total = Math.min(max ?? Infinity, ready);
@@ -136,7 +143,7 @@ function moveCommand(program: Command, terminal: Terminal): void {
       const warnings = new Warnings(terminal);
       let done = 0;
       do {
-        const asked = { to, max: Math.max(1, Math.min(total - done, CALL_MESSAGES_MAX)) };
+        const asked = { to, rate, max: Math.max(1, Math.min(total - done, CALL_MESSAGES_MAX)) };
         const { moved, warnings: warned } = await api.post(
           v.object({ moved: v.number(), ...warningsField }),
           `queues/${inPath(from)}/move`,

@@ -10,7 +10,10 @@ import { fieldsOf, responses } from '../client/response-fields.ts';
 import { pairs, readBody } from './send-input.ts';
 import { oneLine } from '../../../base/terminal-text.ts';
 import { countOf, table } from '../terminal/table.ts';
-import { Warnings, warnOfNamesakes } from '../broker/warnings.ts';
+import { warnOfNamesakes } from '../broker/warnings.ts';
+import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { dryRunAnswer } from './dry-run.ts';
+import { noteOtherStates, progressFields, take, warnOfPartlyDecoded, type TakeBody } from './take.ts';
 
 /** Most rows of a table. JSON lines are printed as they arrive, and have no limit. */
 const ROWS_DEFAULT = 100;
@@ -27,15 +30,7 @@ const shown = v.looseObject(
     'delayedUntil',
   ),
 );
-const progressFields = {
-  examined: v.optional(v.number(), 0),
-  partlyDecoded: v.optional(v.number(), 0),
-  total: v.optional(v.number()),
-  cursor: v.optional(v.string()),
-};
 const searchStep = v.object({ messages: v.array(shown), ...progressFields });
-const result = v.looseObject({ ref: v.string(), status: v.string(), error: v.optional(v.string()) });
-const takeStep = v.object({ done: v.number(), results: v.array(result), ...progressFields });
 
 type Pairs = Readonly<Record<string, string>>;
 
@@ -51,6 +46,8 @@ interface Options extends RecordOptions {
   readonly bodyFile?: string;
   readonly set?: Pairs;
   readonly unset?: readonly string[];
+  readonly rate?: number;
+  readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly json?: boolean;
 }
@@ -59,7 +56,6 @@ interface Options extends RecordOptions {
 export function searchCommands(program: Command, terminal: Terminal): void {
   const search = addFilter(
     addRecordOptions(addApi(program.command('search <queue> [text]'), terminal), terminal),
-    ['ready', 'delayed', 'in-flight'],
   )
     .description(
       `list the messages of a queue or of a topic with partitions, or those that match, without changing them (exit code ${EXIT.empty} if there are none)`,
@@ -83,6 +79,7 @@ export function searchCommands(program: Command, terminal: Terminal): void {
   const redrive = addSelection(addApi(program.command('redrive <queue> [refs...]'), terminal))
     .description('move chosen dead letters back to their source queues, each atomically')
     .option('--to <queue>', 'move them to this queue instead')
+    .option('--rate <count>', 'move at most this many messages a second', whole)
     .addOption(new Option('--body <text>', 'one message only: replace its body').conflicts('bodyFile'))
     .option('--body-file <path>', 'one message only: replace its body with this file')
     .option('--set <name=value>', 'one message only: set an attribute (repeatable)', pairs)
@@ -95,7 +92,7 @@ export function searchCommands(program: Command, terminal: Terminal): void {
       await warnOfNamesakes(api, terminal, queue, options.to);
       await take(api, terminal, {
         path: `queues/${inPath(queue)}/redrive`,
-        body: { ...selection, to: options.to, edit },
+        body: { ...selection, to: options.to, edit, rate: options.rate },
         verb: 'redriven',
         options,
       });
@@ -107,22 +104,18 @@ export function searchCommands(program: Command, terminal: Terminal): void {
     .action(async (queue: string, refs: readonly string[]) => {
       const options = discard.opts<Options>();
       const body = selectionOf(refs, options);
-      if (refs.length === 0 && options.yes !== true)
-        throw new CommandFailure(EXIT.usage, [
-          `This would delete every matching message from ${queue}. List them with \`polymq search\`, and add --yes to confirm.`,
-        ]);
       const api = new ApiClient(discard);
       await warnOfNamesakes(api, terminal, queue);
-      await take(api, terminal, {
-        path: `queues/${inPath(queue)}/delete-messages`,
-        body,
-        verb: 'deleted',
-        options,
-      });
+      const path = `queues/${inPath(queue)}/delete-messages`;
+      if (refs.length === 0 && options.yes !== true && options.dryRun !== true) {
+        const { report } = await api.post(dryRunAnswer, path, { ...body, dryRun: true });
+        throw new CommandFailure(EXIT.usage, [report.summary, ...report.details, 'Add --yes to confirm.']);
+      }
+      await take(api, terminal, { path, body, verb: 'deleted', options });
     });
 }
 
-function addFilter(command: Command, states: readonly string[]): Command {
+function addFilter(command: Command): Command {
   return command
     .option(
       '--text <text>',
@@ -138,12 +131,15 @@ function addFilter(command: Command, states: readonly string[]): Command {
       'the message has this attribute, header or property (repeatable)',
       pairs,
     )
-    .addOption(new Option('--state <state>', 'which messages to look at').choices(states).default('ready'));
+    .addOption(
+      new Option('--state <state>', 'which messages to look at').choices(MESSAGE_STATES).default('ready'),
+    );
 }
 
 function addSelection(command: Command): Command {
-  return addFilter(command, ['ready', 'delayed'])
+  return addFilter(command)
     .option('--all', 'select all messages')
+    .option('--dry-run', 'say what would happen, and change nothing')
     .option('--json', "print each message's result as one JSON object per line");
 }
 
@@ -151,11 +147,11 @@ function filterOf({ text, field, attribute }: Options): object {
   return { text, fields: field, attributes: attribute };
 }
 
-function selectionOf(refs: readonly string[], options: Options): object {
+function selectionOf(refs: readonly string[], options: Options): TakeBody {
   const { text = '', field, attribute, all = false, state } = options;
   const hasFilter = text !== '' || (field ?? attribute) !== undefined;
   if ([refs.length > 0, hasFilter, all].filter(Boolean).length === 1)
-    return refs.length > 0 ? { refs } : { filter: filterOf(options), state };
+    return refs.length > 0 ? { refs, state } : { filter: filterOf(options), state };
   throw new CommandFailure(EXIT.usage, [
     'Select the messages in one way: by the references that `polymq search` prints, by a filter (--text, --field, --attribute), or with --all.',
   ]);
@@ -216,19 +212,6 @@ async function list(api: ApiClient, terminal: Terminal, queue: string, options: 
   if (cursor !== undefined) terminal.error(`Stopped after ${countOf(found)}. Use --max to list more.\n`);
 }
 
-/** A message that seems to be missing is often delayed, or held by a consumer. */
-function noteOtherStates(terminal: Terminal, { state, json }: Options): void {
-  if (state !== 'ready' || json === true) return;
-  terminal.error(
-    'Only ready messages were examined. `polymq search --state` also finds delayed and in-flight ones.\n',
-  );
-}
-
-function warnOfPartlyDecoded(terminal: Terminal, count: number): void {
-  if (count > 0)
-    new Warnings(terminal).print([`${countOf(count)} did not match, but could be decoded only in part.`]);
-}
-
 function tableOf(rows: readonly v.InferOutput<typeof shown>[], state: string | undefined): string {
   type Row = (typeof rows)[number];
   const deadLetterColumns = [
@@ -248,39 +231,4 @@ function tableOf(rows: readonly v.InferOutput<typeof shown>[], state: string | u
     ...(state === 'delayed' ? [dueColumn] : []),
     { heading: 'BODY', value: (row) => readableBody(row) },
   ]);
-}
-
-/** Repeats a request until its search ends. Fails if any selected message was left. */
-async function take(
-  api: ApiClient,
-  terminal: Terminal,
-  { path, body, verb, options }: { path: string; body: object; verb: string; options: Options },
-): Promise<void> {
-  const progress = new Progress(terminal, verb);
-  const left = new Map<string, number>();
-  let [done, partlyDecoded] = [0, 0];
-  let cursor: string | undefined;
-  do {
-    const step = await api.post(takeStep, path, { ...body, cursor });
-    for (const one of step.results) {
-      if (options.json === true) terminal.out(`${JSON.stringify(one)}\n`);
-      const why =
-        one.error ??
-        (one.status === 'gone' ? 'Consumed, requeued or removed meanwhile.' : 'Held by a consumer.');
-      if (one.status !== verb) left.set(why, (left.get(why) ?? 0) + 1);
-    }
-    done += step.done;
-    partlyDecoded += step.partlyDecoded;
-    cursor = step.cursor;
-    if (options.json !== true) progress.show(done, terminal.clock.now());
-  } while (cursor !== undefined);
-  progress.end();
-  warnOfPartlyDecoded(terminal, partlyDecoded);
-  if (options.json !== true) terminal.out(`${countOf(done)} ${verb}\n`);
-  if (done === 0 && left.size === 0) noteOtherStates(terminal, options);
-  if (left.size > 0)
-    throw new CommandFailure(
-      EXIT.failed,
-      [...left].map(([why, count]) => `${countOf(count)} not ${verb}: ${why}`),
-    );
 }

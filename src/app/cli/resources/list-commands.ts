@@ -8,7 +8,7 @@ import { size, table, type Column } from '../terminal/table.ts';
 
 const queue = v.looseObject({
   ...fieldsOf(responses.QueueStats, 'channel', 'ready', 'delayed', 'inFlight', 'bytes'),
-  ...fieldsOf(responses.QueueStats, 'subChannels', 'consumers', 'waiters'),
+  ...fieldsOf(responses.QueueStats, 'subChannels', 'consumers', 'waiters', 'settings'),
 });
 const log = v.looseObject(
   fieldsOf(
@@ -45,6 +45,7 @@ export function listCommands(program: Command, terminal: Terminal): void {
       { heading: 'IN FLIGHT', value: (row) => row.inFlight },
       { heading: 'CONSUMERS', value: (row) => row.consumers + row.waiters },
       { heading: 'SIZE', value: (row) => size(row.bytes) },
+      ...(answer.queues.some(stateOf) ? [{ heading: 'STATE', value: stateOf }] : []),
     ]);
   });
   deleteQueueCommand(queues, terminal);
@@ -93,6 +94,10 @@ export function listCommands(program: Command, terminal: Terminal): void {
         { heading: 'SUBSCRIBERS', value: (row) => row.subscribers },
       ]);
     });
+}
+
+function stateOf({ settings }: v.InferOutput<typeof queue>): string {
+  return 'pausedAt' in settings ? 'paused' : '';
 }
 
 function print<Row>(

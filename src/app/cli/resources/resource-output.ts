@@ -115,9 +115,9 @@ export function printList(
   ]);
 }
 
-/** Empty unless it is a route or shovel that does not run. */
-function stateOf({ definition, waiting }: v.InferOutput<typeof summary>): string {
-  if (isTable(definition) && definition['paused'] === true) return 'paused';
+/** Empty unless it is paused, or is a route or shovel that does not run. */
+function stateOf({ definition, waiting, stats }: v.InferOutput<typeof summary>): string {
+  if ('pausedAt' in stats || (isTable(definition) && definition['paused'] === true)) return 'paused';
   return typeof waiting === 'string' ? `blocked: ${waiting}` : '';
 }
 

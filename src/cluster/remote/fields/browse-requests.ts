@@ -2,7 +2,7 @@
 import type { BrowseRequest, Replacement, TakeOrder, TakeRequest } from '../../../core/browse-types.ts';
 import type { PeekOptions, PurgeScope } from '../../../core/queue-types.ts';
 import type { InspectRequest } from '../../../core/waiting-types.ts';
-import { SENT, type FieldTable } from './table.ts';
+import { SENT, sentSince, type FieldTable } from './table.ts';
 
 export const PEEK_OPTIONS = {
   state: SENT,
@@ -36,6 +36,7 @@ export const INSPECT_REQUEST = {
 export const TAKE_REQUEST = {
   channel: SENT,
   orders: SENT,
+  inFlight: sentSince('0.9.0', 'It leaves every message in flight, and its outcomes say so'),
   reason: SENT,
   client: SENT,
 } satisfies FieldTable<TakeRequest>;

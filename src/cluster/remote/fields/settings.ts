@@ -8,7 +8,9 @@ import type {
   OrderingSettings,
   QueueSettings,
 } from '../../../core/queue-types.ts';
-import { SENT, sentSince, type FieldTable } from './table.ts';
+import { SENT, sentSince, sentWith, type FieldTable } from './table.ts';
+
+const PAUSED_AT = sentWith('admin.pause', '0.9.0');
 
 export const QUEUE_SETTINGS = {
   durable: SENT,
@@ -33,6 +35,7 @@ export const QUEUE_SETTINGS = {
   subChannelMarks: SENT,
   subChannels: SENT,
   groupKey: SENT,
+  pausedAt: PAUSED_AT,
 } satisfies FieldTable<QueueSettings>;
 
 export const ORDERING_SETTINGS = {
@@ -70,4 +73,5 @@ export const LOG_SETTINGS = {
   inherited: SENT,
   partOf: SENT,
   batchFormat: SENT,
+  pausedAt: PAUSED_AT,
 } satisfies FieldTable<LogSettings>;

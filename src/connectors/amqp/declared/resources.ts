@@ -191,7 +191,14 @@ function findQueue(vhosts: readonly Vhost[], channel: ChannelName): Resource | u
       if (one.channel === channel) return queue(vhost, one);
       if (one.type !== 'stream' || delayQueueOf(one.channel) !== channel) continue;
       const queueDeletion = `Delete the stream ${HOW_TO_DELETE}`;
-      return { ...queue(vhost, one), channel, role: 'internal', usesLog: false, queueDeletion };
+      return {
+        ...queue(vhost, one),
+        channel,
+        role: 'internal',
+        usesLog: false,
+        deliversFrom: undefined,
+        queueDeletion,
+      };
     }
   }
   return undefined;
@@ -234,7 +241,14 @@ function queue(host: Vhost, one: Queue): Resource {
     routing,
   };
   return one.type === 'stream'
-    ? { ...common, type: 'AMQP stream', role: 'topic', usesLog: true, keepsMetadata: true }
+    ? {
+        ...common,
+        type: 'AMQP stream',
+        role: 'topic',
+        usesLog: true,
+        keepsMetadata: true,
+        deliversFrom: { kind: 'log', channel },
+      }
     : {
         ...common,
         type: 'AMQP queue',

@@ -39,6 +39,29 @@ export function propertyTexts(properties: Properties): Record<string, string | u
   return Object.fromEntries(SCALARS.map(({ property, name }) => [name, properties[property]?.toString()]));
 }
 
+/** What becomes of a header whose new text is not of its type. */
+type Retype = (name: string, field: FieldValue, text: string) => FieldValue;
+
+const NUMBER_TAGS: readonly FieldValue['tag'][] = ['b', 'B', 's', 'u', 'I', 'i', 'l', 'L', 'f', 'd', 'D'];
+
+/** Clients choose the smallest type that holds a number, so a number gets a wider type when it needs one. Other types cannot change. */
+const keepKind: Retype = (name, field, text) => {
+  if (field.tag === 'S' || field.tag === 'V') return stringField(text);
+  const isNumber = NUMBER_TAGS.includes(field.tag);
+  // A double would round an integer that is too large for 64 bits.
+  const fraction = /^-?\d+$/.test(text) ? undefined : fieldLike({ tag: 'd', value: 0 }, text);
+  const wider = isNumber ? (integerField('I', text) ?? integerField('l', text) ?? fraction) : undefined;
+  if (wider !== undefined) return wider;
+  throw invalidArgument(
+    `The header '${name}' has the type ${headerTypeOf(field)}, but its new value is not ${isNumber ? 'a number of up to 64 bits' : 'of that type'}. To change its type, send a copy of the message.`,
+  );
+};
+
+/** The property list of a message whose headers an operator has edited. Throws `invalid-argument`. */
+export function withEditedHeaders(bytes: Uint8Array, headers: Tags): Uint8Array {
+  return rewritten(bytes, { headers, texts: undefined, retype: keepKind });
+}
+
 /**
  * A property list with the headers and properties that these texts describe. Without a change, it is the same bytes. An unchanged
  * header keeps its value and its place, and a changed one keeps its type if the new text is of that type. Throws `invalid-argument`.
@@ -46,8 +69,19 @@ export function propertyTexts(properties: Properties): Record<string, string | u
 export function editedProperties(
   bytes: Uint8Array,
   headers: Tags,
-  texts?: Readonly<Record<string, string>>,
+  texts: Readonly<Record<string, string>>,
 ): Uint8Array {
+  return rewritten(bytes, { headers, texts, retype: (_name, _field, text) => stringField(text) });
+}
+
+interface Edit {
+  readonly headers: Tags;
+  /** Undefined: the other properties stay as they are. */
+  readonly texts: Readonly<Record<string, string>> | undefined;
+  readonly retype: Retype;
+}
+
+function rewritten(bytes: Uint8Array, { headers, texts, retype }: Edit): Uint8Array {
   const before = headersOf(bytes);
   const hasSameHeaders =
     before.size === headers.size && [...before].every(([name, text]) => headers.get(name) === text);
@@ -58,7 +92,7 @@ export function editedProperties(
   const edited = encodeProperties({
     ...properties,
     ...Object.fromEntries(changed.map((one) => [one.property, propertyOf(one, texts?.[one.name])])),
-    ...(!hasSameHeaders && { headers: editedTable(properties.headers, before, headers) }),
+    ...(!hasSameHeaders && { headers: editedTable(properties.headers, before, headers, retype) }),
   });
   if (edited.length <= Math.max(PROPERTIES_BYTES_MAX, bytes.length)) return edited;
   throw invalidArgument(
@@ -130,7 +164,7 @@ function propertyOf({ name, type }: (typeof SCALARS)[number], text: string | und
   );
 }
 
-function editedTable(table: FieldTable | undefined, before: Tags, after: Tags): FieldTable {
+function editedTable(table: FieldTable | undefined, before: Tags, after: Tags, retype: Retype): FieldTable {
   const edited = new Map<string, FieldValue>();
   for (const name of new Set([...before.keys(), ...after.keys()])) {
     const text = after.get(name);
@@ -139,10 +173,12 @@ function editedTable(table: FieldTable | undefined, before: Tags, after: Tags): 
       throw invalidArgument(`The name of an AMQP header may have ${SHORT_STRING_BYTES_MAX} bytes.`);
     const former = formerName(name, before, after);
     const field = table?.get(former);
-    edited.set(
-      name,
-      (field && (before.get(former) === text ? field : fieldLike(field, text))) ?? stringField(text),
-    );
+    if (field === undefined) edited.set(name, stringField(text));
+    else
+      edited.set(
+        name,
+        before.get(former) === text ? field : (fieldLike(field, text) ?? retype(name, field, text)),
+      );
   }
   return edited;
 }

@@ -14,7 +14,7 @@ import {
 } from '../../kit/resources/message-format.ts';
 import { EMPTY_TABLE } from '../wire/field-table.ts';
 import { countOf, DEATH_REASONS, deathsOf, readDeathField, type DeathEntry } from './death-headers.ts';
-import { editedProperties, propertyTexts, readable } from './edited-properties.ts';
+import { propertyTexts, readable, withEditedHeaders } from './edited-properties.ts';
 import { AMQP_VIEW, headersOf } from './event-view.ts';
 import { foreignParts, METADATA_HEADER } from './foreign-message.ts';
 import { headerTypeOf } from './header-types.ts';
@@ -74,7 +74,9 @@ export const AMQP_FORMAT: MessageFormat = {
     const death = shown.deadLetter?.source === target.channel ? lastDeath(browsed) : undefined;
     if (edit === undefined && death === undefined) return undefined;
     const properties =
-      edit?.attributes === undefined ? parts.properties : editedProperties(parts.properties, edit.attributes);
+      edit?.attributes === undefined
+        ? parts.properties
+        : withEditedHeaders(parts.properties, edit.attributes);
     const route = (death && originalRoute(death)) ?? parts.route;
     return {
       ...keptFields(browsed),
@@ -109,7 +111,7 @@ function editForeign(browsed: BrowsedMessage, redrive: Redrive): Replacement | u
     ...keptFields(browsed),
     ...foreignFields(message, changes),
     body: edit.body ?? shown.body,
-    origin: encodeOrigin(route, editedProperties(properties, edit.attributes)),
+    origin: encodeOrigin(route, withEditedHeaders(properties, edit.attributes)),
   };
 }
 

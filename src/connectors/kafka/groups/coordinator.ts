@@ -37,6 +37,7 @@ import { ActiveGroups } from './active-groups.ts';
 import { runInTurns, type Steps } from '../../../base/slices.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { removeWindows } from './share/windows.ts';
+import { setPausedAt } from './pauses.ts';
 import { RebalanceCauses } from './rebalance-causes.ts';
 
 /** As Kafka's `offsets.retention.check.interval.ms`. An empty group without offsets also stays this long. */
@@ -209,6 +210,8 @@ export class GroupCoordinator {
     this.active?.clear();
     const removals: Promise<void>[] = [];
     for (const [id, group] of this.#groups) {
+      if (group.record.pausedAt !== undefined)
+        removals.push(setPausedAt(group, undefined, (fill) => this.write(fill)));
       this.absent.drop(group);
       this.active?.note(group);
       // A consumer may also subscribe to a topic that does not exist yet, so its assignment decides once it has one.
@@ -390,8 +393,8 @@ export class GroupCoordinator {
     const now = expiryTime(this.context.clock);
     const oldest = now - this.context.config.offsetsRetentionMs;
     for (const [id, { isUnused, record }] of this.#groups) {
-      // As in Kafka, a share group that has been used stays until it is deleted.
-      if (record.sharedTopics !== undefined) continue;
+      // As in Kafka, a share group that has been used stays until it is deleted. A paused group keeps its offsets.
+      if (record.sharedTopics !== undefined || record.pausedAt !== undefined) continue;
       if (!isUnused || this.#committing.has(id) || this.pendingOffsets(id).length > 0) continue;
       const keys = [...batch.keys(OFFSETS_KIND, keyPrefixOf(id))];
       const expired = keys.filter((key) => {

@@ -27,6 +27,8 @@ export interface GroupSummary {
 export interface GroupDescription
   extends GroupSummary, Pick<GroupRecord, 'protocol' | 'generation' | 'sharedTopics'> {
   readonly members: readonly MemberDescription[];
+  /** It is paused, and all its members have given up their partitions. Only the operation `describe` sets this. */
+  readonly isAtRest?: true | undefined;
 }
 
 export interface MemberDescription {
@@ -92,6 +94,8 @@ export interface Group {
   leave(leavers: readonly Leaver[]): Promise<number[]>;
   /** Makes the members give up their partitions and get them again. */
   rebalance(): void;
+  /** Changes `record.pausedAt` in memory. The members give up or get their partitions with their next heartbeats. */
+  setPausedAt(at: number | undefined): void;
   /** For the test API's reset: removes members by the connection of their latest request, and stores the group again. */
   dropMembers(isGone: (connection: AbortSignal | undefined) => boolean): void;
   /** Cancels its timers, and ends the requests that wait. */

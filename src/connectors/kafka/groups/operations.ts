@@ -24,6 +24,7 @@ import {
   type TopicPartition,
 } from './offsets.ts';
 import { isReset } from './offset-resets.ts';
+import { isAtRest, requirePausable, setPausedAt } from './pauses.ts';
 import { shareOperations, type ShareOperations } from './share/operations.ts';
 import { ShareGroup } from './share/share-group.ts';
 import { removeWindows } from './share/windows.ts';
@@ -65,7 +66,7 @@ export interface GroupOperations extends MemberOperations, ShareOperations {
   ) => Promise<boolean | undefined>;
   /** A partition without an offset has -1. */
   readonly fetchOffsets: (request: FetchOffsetsRequest) => Promise<FetchedOffset[]>;
-  /** Sets offsets of a group without members, and creates the group if it is missing. */
+  /** Sets offsets of a group that has no members or `isAtRest`, and creates the group if it is missing. */
   readonly setOffsets: (
     request: OfGroup & { readonly offsets: readonly (TopicPartition & { readonly offset: number })[] },
   ) => Promise<void>;
@@ -78,6 +79,10 @@ export interface GroupOperations extends MemberOperations, ShareOperations {
   readonly describe: (request: OfGroup) => Promise<GroupDescription | undefined>;
   /** Deletes a group without members, and its offsets. */
   readonly delete: (request: OfGroup) => Promise<void>;
+  /** Pauses the group from this time, or without one resumes it. */
+  readonly setPausedAt: (
+    request: OfGroup & { readonly at?: number | undefined; readonly dryRun: boolean },
+  ) => Promise<void>;
   readonly activeGroups: (request: undefined) => Promise<ActiveGroup[]>;
   /** Rebalances the groups with members that match all given fields, and returns their ids. */
   readonly forceRebalance: (request: {
@@ -142,13 +147,15 @@ function offsetOperations(
     async setOffsets({ groupId, offsets: wanted }) {
       requireGroupId(groupId);
       const group = coordinator.find(groupId);
-      if (group !== undefined) requireEmpty(group);
+      const isResting = group !== undefined && isAtRest(group);
+      if (group !== undefined && !isResting) requireEmpty(group);
       const offsets = wanted.map(({ topic: name, partition, offset }) => {
         const topic = findTopic(registry, name);
         if (topic === undefined) throw unknownTopic(name);
         partitionLog(topic, partition);
         return { topic: name, topicId: topic.id, partition, offset, leaderEpoch: -1, metadata: '' };
       });
+      if (isResting) return coordinator.commit([{ groupId, clientId: '', offsets }]);
       await commitOffsets(coordinator, {
         groupId,
         memberId: '',
@@ -182,7 +189,7 @@ function offsetOperations(
 
 function adminOperations(
   coordinator: GroupCoordinator,
-): Pick<GroupOperations, 'list' | 'describe' | 'delete' | 'activeGroups' | 'forceRebalance'> {
+): Pick<GroupOperations, 'list' | 'describe' | 'delete' | 'setPausedAt' | 'activeGroups' | 'forceRebalance'> {
   const active = (): Group[] => coordinator.all().filter(({ summary }) => summary.state !== 'Empty');
   const partitionsOf = (topic: string): TopicPartition[] =>
     Array.from(
@@ -195,7 +202,15 @@ function adminOperations(
         .all()
         .map(({ summary }) => summary)
         .sort((a, b) => (a.groupId < b.groupId ? -1 : 1)),
-    describe: async ({ groupId }) => coordinator.find(groupId)?.describe(),
+    async describe({ groupId }) {
+      const group = coordinator.find(groupId);
+      return group && { ...group.describe(), ...(isAtRest(group) && { isAtRest: true }) };
+    },
+    async setPausedAt({ groupId, at, dryRun }) {
+      const group = requireGroup(coordinator, groupId);
+      if (at !== undefined) requirePausable(group);
+      if (!dryRun) await setPausedAt(group, at, (fill) => coordinator.write(fill));
+    },
     async delete({ groupId }) {
       const group = requireGroup(coordinator, groupId);
       requireEmpty(group);

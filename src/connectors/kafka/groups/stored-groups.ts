@@ -24,6 +24,10 @@ export interface GroupRecord {
   readonly sharedTopics?: Readonly<Record<string, number>> | undefined;
   /** The numbers that they had when a subscription added them. Only those partitions start at `share.auto.offset.reset`. */
   readonly initialPartitions?: Readonly<Record<string, number>> | undefined;
+  /** When an operator paused it, in message time. Its members are assigned no partitions meanwhile. */
+  readonly pausedAt?: number | undefined;
+  /** Of a classic group: its members have got empty assignments in place of those that their leader made. */
+  readonly isAssignmentWithheld?: true | undefined;
 }
 
 export interface StoredGroup<Member extends { readonly id: string } = { readonly id: string }> {

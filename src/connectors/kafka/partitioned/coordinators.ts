@@ -224,6 +224,7 @@ function routedGroups(calls: PartitionedCoordinators): GroupOperations {
     deleteOffsets: byId('deleteOffsets'),
     describe: byId('describe'),
     delete: byId('delete'),
+    setPausedAt: byId('setPausedAt'),
     list: async () =>
       (await calls.all('list', undefined)).flat().sort((a, b) => (a.groupId < b.groupId ? -1 : 1)),
     activeGroups: async () => (await calls.all('activeGroups', undefined)).flat(),

@@ -88,6 +88,7 @@ function resourceOf(registry: RegistryView, group: GroupStats): Resource {
     },
     progress: () => ({
       memberCount: group.memberCount,
+      pausedAt: group.record.pausedAt,
       offsets: group.offsets.map(({ topic, partition, offset, committedAt, finished }) => ({
         kind: SOURCE,
         id: topic,
@@ -206,16 +207,27 @@ export function groupActions(
     readers: {
       inspect: ({ id }) => inspectGroup(shared, broker, id).catch(converted),
       fetch: (query) => fetchGroups(shared, broker, query).catch(converted),
+      async setPausedAt({ client }, { id: groupId }, { pausedAt: at, dryRun }) {
+        requireRight({ client, rights: KAFKA_RIGHTS.DeleteGroups }, 'group', groupId);
+        await groups.setPausedAt({ groupId, at, dryRun }).catch(converted);
+      },
       async setOffsets({ client }, group, { offsets, dryRun }) {
         requireRight({ client, rights: KAFKA_RIGHTS.OffsetCommit }, 'group', group.id);
         for (const { id } of offsets)
           requireRight({ client, rights: KAFKA_RIGHTS.OffsetCommit }, 'topic', id);
-        const { type, memberCount: length = 0 } =
-          (await groups.describe({ groupId: group.id }).catch(converted)) ?? {};
-        if (length > 0)
+        const {
+          type,
+          memberCount: length = 0,
+          isAtRest,
+        } = (await groups.describe({ groupId: group.id }).catch(converted)) ?? {};
+        const orPause =
+          group.progress?.().pausedAt === undefined
+            ? `, or pause the group with \`polymq pause ${KIND} ${group.id}\``
+            : ', or wait until they have given up their partitions';
+        if (length > 0 && isAtRest !== true)
           throw new BrokerError(
             'precondition',
-            `Cannot reset the offsets of ${group.type} '${group.id}': it has ${length === 1 ? '1 member' : `${length} members`}, whose next commit would undo the reset. Stop its consumers first.`,
+            `Cannot reset the offsets of ${group.type} '${group.id}': it has ${length === 1 ? '1 member' : `${length} members`}, whose next commit would undo the reset. Stop its consumers first${type === 'share' ? '' : orPause}.`,
           );
         const wanted = offsets.map(({ id: topic, partition, offset }) => ({ topic, partition, offset }));
         const set = type === 'share' ? groups.setShareOffsets : groups.setOffsets;

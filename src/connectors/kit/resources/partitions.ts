@@ -47,6 +47,8 @@ export interface ReaderOffset extends TopicPartition {
 export interface ReaderProgress {
   readonly offsets: readonly ReaderOffset[];
   readonly memberCount: number;
+  /** When an operator paused it, in message time. */
+  readonly pausedAt?: number | undefined;
 }
 
 export interface ReaderMember {
@@ -90,7 +92,13 @@ export interface ReaderOperations {
   fetch(query: ReaderQuery): Promise<Pick<ResourceCollection, 'list' | 'get'> | undefined>;
   /** Checks no permissions. */
   inspect(reader: Resource): Promise<ReaderState>;
-  /** Rejects with `precondition` while the reader has members. A dry run makes the same checks and changes nothing. */
+  /** Pauses the reader, or without a time resumes it. A dry run makes the same checks and changes nothing. */
+  setPausedAt(
+    actor: Actor,
+    reader: Resource,
+    change: { readonly pausedAt: number | undefined; readonly dryRun: boolean },
+  ): Promise<void>;
+  /** Rejects with `precondition` while a member may hold a partition. A dry run makes the same checks and changes nothing. */
   setOffsets(
     actor: Actor,
     reader: Resource,

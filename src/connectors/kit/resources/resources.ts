@@ -118,6 +118,8 @@ export interface Resource {
   readonly partition?: number;
   /** The dead-letter queues that are part of it. They need not exist. */
   readonly deadLetterQueues?: readonly ChannelName[] | undefined;
+  /** The queue or log whose deliveries stop when it is paused. Absent: its own queue if it has the role `queue`, and otherwise none. */
+  readonly deliversFrom?: { readonly kind: 'queue' | 'log'; readonly channel: ChannelName } | undefined;
   /** Of a reader. */
   readonly progress?: () => ReaderProgress;
   /** Of a running route: the queues or logs that it reads, the messages that it has yet to finish, and why it waits. */

@@ -71,7 +71,8 @@ export class Queues {
   /** Leaves those that are in flight. */
   async discard(channel: ChannelName, messages: readonly MessageRef[], reason: string): Promise<void> {
     const orders = messages.map(({ sequence, enqueuedAt }) => ({ sequence, enqueuedAt }));
-    if (orders.length > 0) await this.#broker.take({ channel, orders, reason, client: '' });
+    if (orders.length > 0)
+      await this.#broker.take({ channel, orders, inFlight: 'leave', reason, client: '' });
   }
 
   /** Runs `work` after the earlier work on this queue. `save` and `remove` read the store before they change it, so they need this. */

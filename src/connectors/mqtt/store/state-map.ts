@@ -95,7 +95,13 @@ export class StateMap {
       do {
         const orders = garbage.slice(0, 2 * GARBAGE_BATCH);
         if (orders.length > 0)
-          await this.#broker.take({ channel: STATE_CHANNEL, orders, reason: 'it was replaced', client: '' });
+          await this.#broker.take({
+            channel: STATE_CHANNEL,
+            orders,
+            inFlight: 'leave',
+            reason: 'it was replaced',
+            client: '',
+          });
         garbage.splice(0, orders.length);
       } while (garbage.length >= GARBAGE_BATCH);
     } catch (error) {

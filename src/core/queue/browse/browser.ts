@@ -91,7 +91,7 @@ export class Browser {
         (order) => order.sequence === one.sequence && order.enqueuedAt === enqueuedAt,
       );
       outcomes[at] =
-        state === 'in-flight'
+        state === 'in-flight' && !(request.inFlight === 'take' && this.#isLeased(one))
           ? { status: state }
           : await this.#takeOne(search, one, orders[at] as TakeOrder, request);
     });
@@ -101,6 +101,14 @@ export class Browser {
       this.#core.pipeline.whenDurable({ position: -1, commit, lose }),
     );
     return outcomes;
+  }
+
+  /** False while the message is being read for a delivery or a move, and for an early delivery that is not durable yet. */
+  #isLeased({ slot, sequence }: Found): boolean {
+    const { queues } = this.#core;
+    return (
+      queues.queueOf(slot).groupedQueue.inFlight.get(sequence) === slot && queues.early.at(slot) === undefined
+    );
   }
 
   /** The message leaves its place before the first `await`. */
@@ -113,6 +121,8 @@ export class Browser {
     const { slot, sequence } = found;
     const { queues } = this.#core;
     const queue = queues.queueOf(slot);
+    // The acknowledgements that wait for this message would wait for ever. Their messages are delivered again instead.
+    if (search.stateOf(found) === 'in-flight') queue.batch?.waitingAcks.clear();
     if (to === undefined) {
       reportDrop(this.#core, { queue, slot }, 'purged', () => ({ reason, client }));
       this.#parts.effects.remove(queue.groupedQueue, [sequence]);

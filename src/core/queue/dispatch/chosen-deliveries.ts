@@ -109,6 +109,8 @@ export class ChosenDeliveries {
       throw new BrokerError('limit', `At most ${limits.batchMax} parked messages can be received at once`);
     if (new Set(sequences).size < sequences.length)
       throw new BrokerError('invalid-argument', 'A request for parked messages names one of them twice');
+    if (groupedQueue.settings.pausedAt !== undefined)
+      throw new BrokerError('unavailable', `An operator has paused the deliveries of '${channel}'`);
     refuseWhenFarBehind(this.#core);
     this.#noteReceive(groupedQueue, request);
     const index = SequenceIndex.of(queues, groupedQueue);

@@ -288,7 +288,8 @@ export class Dispatcher {
       groupedQueue.waiters.size > 0
     )
       return false;
-    if (queue.isGroup || groupedQueue.hasGroupKey) return false;
+    if (queue.isGroup || groupedQueue.hasGroupKey || groupedQueue.settings.pausedAt !== undefined)
+      return false;
     if (groupedQueue.ready + queue.picked > 0 || queue.arriving > 1) return false;
     if (this.#serving || groupedQueue.isRewinding || isFarBehind(this.#core)) return false;
     if (this.handOvers.pending(groupedQueue) !== undefined) return false;

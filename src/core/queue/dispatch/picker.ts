@@ -88,6 +88,7 @@ export class Picker {
   /** Picks up to `max` messages. Expired and over-limit ones on the way are dead-lettered or dropped. */
   pick(groupedQueue: GroupedQueue, limits: PickLimits): Picked {
     if (groupedQueue.isRewinding) return 'rewind';
+    if (groupedQueue.settings.pausedAt !== undefined && limits.isMove !== true) return 'finished';
     if (groupedQueue.sorter?.sort(limits.selection !== undefined) === false) return 'sorting';
     if (limits.max <= 0) return 'finished';
     if (limits.selection !== undefined) return this.#pickSelected(groupedQueue, limits, limits.selection);
@@ -161,7 +162,8 @@ export class Picker {
    */
   pickLocked(group: Queue, { max, maxBytes = Infinity }: Pick<ReceiveRequest, 'max' | 'maxBytes'>): Picked {
     if (group.groupedQueue.isRewinding) return 'rewind';
-    if (group.held > 0 || group.ready === 0) return 'finished';
+    if (group.held > 0 || group.ready === 0 || group.groupedQueue.settings.pausedAt !== undefined)
+      return 'finished';
     if (group.picked > 0) return 'loading';
     const slots: number[] = [];
     const { queues } = this.#core;

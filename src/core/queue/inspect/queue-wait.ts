@@ -9,6 +9,7 @@ import { namesOf, POLLING_MS, type QueueLeases } from './queue-leases.ts';
 /** Why the ready messages of a queue, or of a group that is not blocked, are not being delivered. */
 export function queueWaitOf(core: CoreContext, member: Queue, leases: QueueLeases): Wait {
   const queue = member.groupedQueue;
+  if (queue.settings.pausedAt !== undefined) return { code: 'queue-paused', since: queue.settings.pausedAt };
   if (queue.isRewinding) return { code: 'seeking' };
   if (isFarBehind(core)) return { code: 'store-behind' };
   const fault = core.faults?.refusalOfReceives(queue);

@@ -32,6 +32,7 @@ export type Arrival = OutgoingMessage | MessageView;
 export type Sender = 'publisher' | 'dead-letter';
 
 export function hasWaitingConsumer(queue: GroupedQueue): boolean {
+  if (queue.settings.pausedAt !== undefined) return false;
   return queue.consumers.some((consumer) => wantedBy(consumer) > 0 && isServed(queue, consumer));
 }
 
@@ -86,6 +87,7 @@ export class Demand {
 
   #countReceivers(): void {
     const queue = this.#queue;
+    if (queue.settings.pausedAt !== undefined) return;
     // Elect the next active consumer first. The message that asks for room may be a dead letter that was the active
     // consumer's last message.
     if (queue.isHandingOver) electIfDue(queue, this.#core.queues.table);

@@ -1,5 +1,6 @@
 import type { FastifyRequest } from 'fastify';
 import * as v from 'valibot';
+import type { Clock } from '../../../base/clock.ts';
 import type { IdSource } from '../../../base/ids.ts';
 import { filledList, oneOf, structure, tableOf, whole } from '../../../input/schemas/shapes.ts';
 import { MESSAGE_STATES } from '../../../core/browse-types.ts';
@@ -8,11 +9,14 @@ import { BrokerError } from '../../../core/errors.ts';
 import { decodeAll, LISTED_BODY_BYTES_MAX } from '../../messages/decode/decoded-json.ts';
 import { filterShape } from '../../messages/filter.ts';
 import { QueueReader, type ReadMessage } from '../../messages/queue-reader.ts';
-import { deleteMessages, redriveMessages, type TakeResult } from '../../messages/redrive.ts';
+import { Pace, RATE_MAX } from '../../messages/pace.ts';
+import { deleteMessages, redriveMessages, type Taking } from '../../messages/redrive.ts';
+import { rehearseSelected, STEP_RESULTS_MAX, takeSelected, type Take } from '../../messages/selection.ts';
+import { describeSelection } from '../../messages/statements.ts';
 import { cursorShape, refShape, refText } from '../../messages/refs.ts';
 import { shownJson } from '../../messages/shown-json.ts';
 import type { ApiClients } from '../requests/clients.ts';
-import { MESSAGES_BYTES_MAX } from '../requests/limits.ts';
+import { MESSAGES_BYTES_MAX, WAIT_MS_MAX } from '../requests/limits.ts';
 import {
   bodyEncoding,
   bodyBytesOf,
@@ -44,11 +48,14 @@ const selection = {
   ...position,
   refs: v.optional(filledList(refShape, MESSAGES_PER_REQUEST_MAX)),
   filter: v.optional(filterShape),
+  except: v.optional(v.pipe(v.array(refShape), v.maxLength(MESSAGES_PER_REQUEST_MAX)), []),
+  dryRun: v.optional(v.boolean(), false),
 };
 export const deleteBody = structure(selection);
 export const redriveBody = structure({
   ...selection,
   to: v.optional(v.string()),
+  rate: v.optional(whole(1, RATE_MAX)),
   edit: v.optional(
     structure({
       body: v.optional(v.string()),
@@ -64,6 +71,7 @@ interface Context {
   readonly clients: ApiClients;
   readonly source: ResourceSource | undefined;
   readonly ids: IdSource;
+  readonly clock: Clock;
 }
 
 interface OfChannel {
@@ -124,13 +132,13 @@ async function listJson(
 }
 
 function takeRoutes(app: Routes, context: Context): void {
-  const { clients, ids } = context;
+  const { clients, ids, clock } = context;
   app.post<OfChannel>('/api/v1/queues/:channel/delete-messages', async (request) => {
     const reader = await readerOf(context, request);
     const selected = readBody(deleteBody, request.body);
-    return takeSelected(reader, selected, (messages) =>
-      deleteMessages(reader, messages, clients.senderOf(request)),
-    );
+    const taking = takingOf(clients.senderOf(request), selected);
+    const take: Take = (messages) => deleteMessages(reader, messages, taking);
+    return answer(reader, selected, { verb: 'deletes', take, pace: new Pace(clock, undefined) });
   });
 
   app.post<OfChannel>(
@@ -138,7 +146,8 @@ function takeRoutes(app: Routes, context: Context): void {
     { bodyLimit: MESSAGES_BYTES_MAX },
     async (request) => {
       const reader = await readerOf(context, request);
-      const { to: name, edit, ...selected } = readBody(redriveBody, request.body);
+      const { to: name, edit, rate, ...selected } = readBody(redriveBody, request.body);
+      requireShortWait(selected, rate);
       if (edit !== undefined && selected.refs?.length !== 1)
         throw new BrokerError(
           'invalid-argument',
@@ -163,41 +172,41 @@ function takeRoutes(app: Routes, context: Context): void {
           ]),
         },
         newId: () => ids.uuid(),
-        senderId: clients.senderOf(request),
+        ...takingOf(clients.senderOf(request), selected),
       };
-      return takeSelected(reader, selected, (messages) => redriveMessages(reader, messages, options));
+      const take: Take = (messages) => redriveMessages(reader, messages, options);
+      const pace = new Pace(clock, selected.dryRun ? undefined : rate);
+      return answer(reader, selected, { verb: 'redrives', take, pace });
     },
   );
 }
 
-/** Applies `take` to the messages that `refs` names, or to the matches of one search step. */
-async function takeSelected(
-  reader: QueueReader,
-  { refs, filter, ...at }: v.InferOutput<typeof deleteBody>,
-  take: (messages: readonly ReadMessage[]) => Promise<readonly TakeResult[]>,
-): Promise<Json<'SelectionResults'>> {
-  if (filter !== undefined && refs === undefined) {
-    const { messages, ...progress } = await reader.search(filter, { ...at, max: MESSAGES_PER_REQUEST_MAX });
-    return { ...summaryOf(await take(messages)), ...progress };
-  }
-  if (refs === undefined || filter !== undefined)
-    throw new BrokerError(
-      'invalid-argument',
-      "Select the messages with either 'refs' or 'filter'. An empty filter selects all.",
-    );
-  const results = new Map(
-    refs.map(refText).map((ref): [string, TakeResult] => [ref, { ref, status: 'gone' }]),
-  );
-  for await (const messages of reader.byRefs(refs))
-    for (const result of await take(messages)) results.set(result.ref, result);
-  return summaryOf([...results.values()]);
+type Selected = v.InferOutput<typeof deleteBody>;
+
+/** A message in flight is taken only from a selection that asks for that state. */
+function takingOf(senderId: string, { state, dryRun }: Selected): Taking {
+  return { senderId, inFlight: state === 'in-flight' ? 'take' : 'leave', dryRun, rooms: new Map() };
 }
 
-function summaryOf(results: readonly TakeResult[]): Json<'SelectionResults'> {
-  return {
-    done: results.filter(({ status }) => status === 'redriven' || status === 'deleted').length,
-    results,
-  };
+/** A request with references has no steps, so it lasts until all of them are done. */
+function requireShortWait({ refs = [], dryRun }: Selected, rate = Infinity): void {
+  const most = (rate * WAIT_MS_MAX) / 1000;
+  if (refs.length > most && !dryRun)
+    throw new BrokerError(
+      'invalid-argument',
+      `At a rate of ${rate}, one request may have ${most} references.`,
+    );
+}
+
+async function answer(
+  reader: QueueReader,
+  selected: Selected,
+  { verb, ...parts }: { readonly verb: 'deletes' | 'redrives'; readonly take: Take; readonly pace: Pace },
+): Promise<Json<'SelectionResults'>> {
+  if (!selected.dryRun) return takeSelected(reader, selected, parts);
+  const all = await rehearseSelected(reader, selected, parts);
+  const report = describeSelection(reader, all, { verb, state: selected.state });
+  return { ...all, results: all.results.slice(0, STEP_RESULTS_MAX), report };
 }
 
 async function readerOf(context: Context, request: FastifyRequest<OfChannel>): Promise<QueueReader> {

@@ -6,10 +6,8 @@ import type { Changed } from '../../resources/types.ts';
 import { callerOf, reportQuery, wantsReport } from '../resources/resource-requests.ts';
 import { purgeByName } from './purge-queue.ts';
 import { probeFor, runWhereServed } from '../messages/publish.ts';
-import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
 import { oneOf, structure, whole } from '../../../input/schemas/shapes.ts';
 import { channelName } from '../../../core/channel-name.ts';
-import { BrokerError } from '../../../core/errors.ts';
 import type { Delivery, DispatchMode } from '../../../core/queue-types.ts';
 import type { ApiClients } from '../requests/clients.ts';
 import { DECODE_QUERY, decodeStored, requestedDecoders } from '../messages/decoding.ts';
@@ -28,7 +26,6 @@ import {
   readBody,
   wholeInQuery,
 } from '../messages/message-json.ts';
-import { moveToQueue, moveToTopic } from './move.ts';
 import { Resources, withWarnings, type ResourceSource } from '../resources/resources.ts';
 import { rejectTopicOptions, sendToTopic } from '../channels/topics.ts';
 import type { Json } from '../responses/json.ts';
@@ -63,7 +60,6 @@ export const deleteQuery = v.object({
   force: v.optional(oneOf(['true', 'false']), 'false'),
   ...reportQuery.entries,
 });
-export const moveBody = structure({ to: v.string(), max: v.optional(count, MESSAGES_PER_REQUEST_MAX) });
 
 interface Context {
   readonly clients: ApiClients;
@@ -86,7 +82,6 @@ export function queueRoutes(
   sendRoute(app, context);
   removalRoutes(app, context);
   settleRoute(app, clients);
-  moveRoute(app, context);
 }
 
 function inspectionRoutes(app: Routes, context: Context): void {
@@ -257,31 +252,6 @@ function removalRoutes(app: Routes, context: Context): void {
     const report = fromCurrentLeader(answer?.report);
     const { ready, delayed, inFlight } = report.destroyed;
     return { ready, delayed, inFlight, report } satisfies Json<'QueueRemoval'>;
-  });
-}
-
-function moveRoute(app: Routes, context: Context): void {
-  const { clients } = context;
-  app.post<OfChannel>('/api/v1/queues/:channel/move', async (request): Promise<Json<'MoveResult'>> => {
-    const { to, max } = readBody(moveBody, request.body);
-    const from = await existingQueue(context, request, request.params.channel);
-    const resources = await resourcesOf(context, request);
-    const sender = { client: clients.clientOf(request), senderId: clients.senderOf(request) };
-    const move = { ...sender, manager: resources.manager, from, max };
-    const topic = resources.topicOf(channelName(to));
-    if (topic === undefined) {
-      const target = await existingQueue(context, request, to);
-      resources.requireQueueName(target);
-      return withWarnings({ moved: await moveToQueue(move, target) }, resources.warningsFor(target, 'queue'));
-    }
-    const owner = resources.ownerOf(from);
-    if (owner !== undefined && owner.role !== 'queue') {
-      const text = `Cannot move messages to a topic from '${from}': ${labelOf(owner)} uses that queue internally.`;
-      throw new BrokerError('invalid-argument', text);
-    }
-    const source = [resources.manager.find(from), owner].find((one) => one?.role === 'queue');
-    const { moved, warnings } = await moveToTopic(move, source, topic);
-    return withWarnings({ moved }, warnings);
   });
 }
 

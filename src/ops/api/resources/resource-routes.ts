@@ -3,6 +3,7 @@ import * as v from 'valibot';
 import { showsChannel } from '../../../connectors/kit/resources/resource-manager.ts';
 import { oneOf, structure, tableOf } from '../../../input/schemas/shapes.ts';
 import type { ClusterHistory } from '../../history/cluster-history.ts';
+import type { Pauses } from '../../pauses/pauses.ts';
 import { problemListOf } from '../../problems/list.ts';
 import type { ResourceService } from '../../resources/resource-service.ts';
 import { SORT_KEYS, type Changed, type ResourceKey, type ResourceRequest } from '../../resources/types.ts';
@@ -75,6 +76,7 @@ interface OfResource {
 export interface ResourceAdmin {
   readonly service: ResourceService;
   readonly history: ClusterHistory;
+  readonly pauses: Pauses;
 }
 
 export function resourceRoutes(

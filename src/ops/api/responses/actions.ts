@@ -1,15 +1,7 @@
 import * as v from 'valibot';
 import { boolean, choice, integer, list, MESSAGE_COUNTS, object, text } from './fields.ts';
+import { ActionStatement } from './statement.ts';
 import { PurgeResult, ResourceDetail } from './resources.ts';
-
-const STATEMENT = {
-  dryRun: boolean('Nothing was changed. The sentences say what the action would do now.'),
-  summary: text('One sentence that names the action and its resource.'),
-  details: list(text(), 'A sentence for each consequence, the gravest first.'),
-};
-
-/** What the console's confirmations and notices show, and what the command line prints. */
-export const ActionStatement = object(STATEMENT, 'What an action would do, or has done, in sentences.');
 
 const RESOURCE = {
   kind: text(),
@@ -20,7 +12,7 @@ const RESOURCE = {
 
 export const ActionReport = object(
   {
-    ...STATEMENT,
+    ...ActionStatement.entries,
     action: choice(['create', 'update', 'delete', 'purge']),
     resource: object(
       RESOURCE,

@@ -1,4 +1,5 @@
 import * as v from 'valibot';
+import { ActionStatement } from './statement.ts';
 import {
   anyObject,
   BODY,
@@ -79,7 +80,7 @@ export const QueueList = object({ queues: list(QueueStats), more: MORE });
 
 export const SettleResult = object({ refused: list(text('A receipt whose lease had ended.')) });
 
-export const MoveResult = object({ moved: integer(), ...WARNINGS });
+export const MoveResult = object({ moved: integer(), report: v.optional(ActionStatement), ...WARNINGS });
 
 export const LogStats = object({
   channel: text(),

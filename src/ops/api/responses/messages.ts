@@ -1,5 +1,6 @@
 import * as v from 'valibot';
 import { MESSAGE_STATES } from '../../../core/browse-types.ts';
+import { ActionStatement } from './statement.ts';
 import { BODY, boolean, choice, integer, list, map, object, text, time } from './fields.ts';
 import { WaitReason } from './waiting.ts';
 
@@ -73,7 +74,7 @@ const PARTLY_DECODED = {
 const NEXT = { cursor: v.optional(text('Pass it to the next request. Absent at the end.')) };
 
 export const SelectionResults = object({
-  done: integer('The number of messages that were redriven or deleted.'),
+  done: integer('The number of messages that were redriven or deleted, or would be.'),
   results: list(
     object({
       ref: text(),
@@ -87,6 +88,7 @@ export const SelectionResults = object({
       error: v.optional(text()),
     }),
   ),
+  report: v.optional(ActionStatement),
   examined: v.optional(EXAMINED),
   total: v.optional(TOTAL),
   ...PARTLY_DECODED,

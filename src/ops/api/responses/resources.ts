@@ -20,7 +20,9 @@ const ROLE = choice(
   ['queue', 'topic', 'route', 'reader'],
   'The role `route` is that of a route, an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group.',
 );
-const ACTIONS = list(choice(['create', 'update', 'delete', 'purge', 'publish', 'reset-offsets']));
+const ACTIONS = list(
+  choice(['create', 'update', 'delete', 'purge', 'publish', 'reset-offsets', 'pause', 'resume']),
+);
 const RELATIONS = ['source', 'target', 'dead-letter', 'alternate'] as const;
 const KEY = { kind: text(), id: text() };
 const NAMES = { type: text("The protocol's term, such as `SQS queue`."), name: text() };
@@ -74,6 +76,7 @@ export const ResourceStats = object(
     ),
     partitionsWithUnknownLag: UNKNOWN_LAGS,
     backlog: v.optional(integer('Of a route: the messages that it has yet to take to its target.')),
+    pausedAt: v.optional(time('When an operator paused its deliveries. Absent unless it is paused.')),
     consumers: v.optional(integer('Consumers and waiting receives, or the members of a reader.')),
     oldestAgeMs: v.optional(number('The age of the oldest ready or in-flight message; 0 if there is none.')),
     idleMs: v.optional(

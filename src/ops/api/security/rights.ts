@@ -71,6 +71,10 @@ const CHANGE_RESOURCE: Rights = {
   needs: through("the operation of the resource's protocol"),
   audit: 'effects',
 };
+const PAUSE: Rights = {
+  needs: through('the right to manage the resource, or to delete a consumer group'),
+  audit: 'effects',
+};
 const CHANGE_ALIAS: Rights = {
   needs: through("one change of the client's broker, which needs all rights to both names"),
   audit: 'effects',
@@ -90,9 +94,11 @@ export const MOVE = {
   each: { target: toPublish },
   audit: 'change',
   detail: ({ body }) =>
-    textsIn(body, 'to')
-      .map((to) => `to ${to}`)
-      .join(),
+    fieldIn(body, 'dryRun') === true
+      ? undefined
+      : textsIn(body, 'to')
+          .map((to) => `to ${to}`)
+          .join(),
 } satisfies Rights;
 
 export const READ_RECORDS = {
@@ -212,6 +218,8 @@ export const ADMIN_RIGHTS = {
   'PATCH /api/v1/resources/:kind/:id': CHANGE_RESOURCE,
   'DELETE /api/v1/resources/:kind/:id': CHANGE_RESOURCE,
   'POST /api/v1/resources/:kind/:id/purge': CHANGE_RESOURCE,
+  'POST /api/v1/resources/:kind/:id/pause': PAUSE,
+  'POST /api/v1/resources/:kind/:id/resume': PAUSE,
   'POST /api/v1/dry-runs': { needs: through('the action that it tries'), audit: 'none' },
   'POST /api/v1/resources/:kind/:id/publish': PUBLISH,
   'POST /api/v1/resources/:kind/:id/records': READ_RECORDS,

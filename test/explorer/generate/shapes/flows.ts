@@ -141,6 +141,7 @@ function drawTurns(b: Builder, queue: string): Turns {
     turn,
     ending,
     isHasty: isHasty || undefined,
+    isInterrupted: turn === 7 || undefined,
     count: turn * (isHasty ? 20 : 8),
     bytes: 50,
     keys: b.pick([1, 2, 3]),

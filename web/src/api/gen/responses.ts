@@ -141,7 +141,7 @@ export type CaptureList = {
   /** Why a route that is not paused cannot go on, or why a subscription, rule or schedule may not deliver. */ readonly waiting?: string;
   /** Of a schedule: the next five times at which it fires, in Unix ms. */ readonly nextTimes?: ReadonlyArray<number>;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
-  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets" | "pause" | "resume">;
   readonly related: ReadonlyArray<{
     readonly relation: "source" | "target" | "dead-letter" | "alternate" | "alias";
     /** `in` when the other resource links to this one. */ readonly direction: "out" | "in";
@@ -703,6 +703,7 @@ export type MessageGroupList = {
 export type MigrationAnswer = Readonly<Record<string, unknown>>;
 export type MoveResult = {
   readonly moved: number;
+  readonly report?: ActionStatement;
   /** Hints for people. */ readonly warnings?: ReadonlyArray<string>;
 };
 export type OffsetReset = {
@@ -748,6 +749,13 @@ export type Overview = {
   /** During a resource alarm: why sends are rejected. */ readonly refuses?: string;
   /** The changed settings of this node that take effect only after a restart. Absent if there are none. */ readonly restartNeeded?: ReadonlyArray<string>;
   /** With the test API: how many rules of strict mode clients have broken. */ readonly strictPoints?: number;
+};
+/** What a pause or a resumption would do, or has done. */ export type PauseReport = {
+  /** Nothing was changed. The sentences say what the action would do now. */ readonly dryRun: boolean;
+  /** One sentence that names the action and its resource. */ readonly summary: string;
+  /** A sentence for each consequence, the gravest first. */ readonly details: ReadonlyArray<string>;
+  /** False if the resource was paused already, or was not paused. */ readonly isChange: boolean;
+  /** When the pause began. Absent after `resume`. Unix time in milliseconds. */ readonly pausedAt?: number;
 };
 export type Problem = {
   /** Such as `missing-target`, `no-consumer` or `dead-letters-growing`. */ readonly code: string;
@@ -1011,7 +1019,7 @@ export type ResourceDetail = {
   /** Why a route that is not paused cannot go on, or why a subscription, rule or schedule may not deliver. */ readonly waiting?: string;
   /** Of a schedule: the next five times at which it fires, in Unix ms. */ readonly nextTimes?: ReadonlyArray<number>;
   /** Of a topic or exchange: the number of its subscriptions or bindings. */ readonly subscriptions?: number;
-  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets" | "pause" | "resume">;
   readonly related: ReadonlyArray<{
     readonly relation: "source" | "target" | "dead-letter" | "alternate" | "alias";
     /** `in` when the other resource links to this one. */ readonly direction: "out" | "in";
@@ -1105,7 +1113,7 @@ export type ResourceKind = {
   /** The protocol's term, such as `SQS queue`. */ readonly type: string;
   /** The role `route` is that of a route, an exchange, a binding, an SNS subscription or an alias. A reader is a consumer group. */ readonly role: "queue" | "topic" | "route" | "reader";
   /** Its connector is on. */ readonly enabled: boolean;
-  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets">;
+  readonly actions: ReadonlyArray<"create" | "update" | "delete" | "purge" | "publish" | "reset-offsets" | "pause" | "resume">;
   readonly fields: ReadonlyArray<{
     /** Where it is in the definition. */ readonly path: ReadonlyArray<string>;
     readonly type: "text" | "number" | "boolean" | "choice" | "json" | "map";
@@ -1169,6 +1177,7 @@ export type ResourceSearchPage = {
   /** Of a reader: the offsets that it is behind, over the partitions where it has committed. Absent if it is unknown. */ readonly lag?: number;
   /** The partitions that have records and no commit. `lag` leaves them out. Absent: none. */ readonly partitionsWithUnknownLag?: number;
   /** Of a route: the messages that it has yet to take to its target. */ readonly backlog?: number;
+  /** When an operator paused its deliveries. Absent unless it is paused. Unix time in milliseconds. */ readonly pausedAt?: number;
   /** Consumers and waiting receives, or the members of a reader. */ readonly consumers?: number;
   /** The age of the oldest ready or in-flight message; 0 if there is none. */ readonly oldestAgeMs?: number;
   /** The time since the last receive or commit. Absent if there was none since the start. */ readonly idleMs?: number;
@@ -1217,7 +1226,7 @@ export type SecurityStatus = {
   }>;
 };
 export type SelectionResults = {
-  /** The number of messages that were redriven or deleted. */ readonly done: number;
+  /** The number of messages that were redriven or deleted, or would be. */ readonly done: number;
   readonly results: ReadonlyArray<{
     readonly ref: string;
     readonly messageId?: string;
@@ -1226,6 +1235,7 @@ export type SelectionResults = {
     /** Present if the id changed. */ readonly newMessageId?: string;
     readonly error?: string;
   }>;
+  readonly report?: ActionStatement;
   /** The number of messages that this step looked at. */ readonly examined?: number;
   /** The number of messages in that state. */ readonly total?: number;
   /** The messages that did not match, but of which only the beginning could be decoded. */ readonly partlyDecoded?: number;
@@ -1467,7 +1477,7 @@ export type UserWithSecret = {
   /** One for each delivery that a new user's name already owns, one if Kafka ACLs apply to it, and one for each right that probably misses its resource. */ readonly warnings?: ReadonlyArray<string>;
 };
 /** Why a message waits. As `blocked`, it marks a ready message that an earlier one of its group holds back. */ export type WaitReason = {
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "queue-paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** Its message group, in an AMQP queue with `x-group-mode`. */ readonly groupId?: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;
@@ -1492,7 +1502,7 @@ export type WaitTimeout = {
   /** The queue, subscription or log. */ readonly resource: string;
   readonly messageId: string;
   /** With `messageId`, if several messages were sent with that id: which of them this is, from 1. */ readonly instance?: number;
-  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
+  readonly code: "in-flight" | "ack-waits" | "group-blocked" | "group-locked" | "parked" | "delayed" | "back-off" | "fault" | "dead-letter-held" | "no-consumer" | "not-polled" | "prefetch-limit" | "paused" | "queue-paused" | "in-flight-limit" | "seeking" | "store-behind" | "in-line" | "rebalancing" | "skipped" | "open-transaction" | "route-waiting" | "unknown";
   /** Why the message waits, as a sentence fragment in its protocol's terms. */ readonly sentence: string;
   /** Its message group, in an AMQP queue with `x-group-mode`. */ readonly groupId?: string;
   /** The earlier message of its group that it waits for. */ readonly blockingMessageId?: string;

@@ -62,7 +62,7 @@ export class Views {
       arguments: tableToJson(queue.arguments),
       type,
       node: NODE,
-      state: 'running',
+      state: this.#isPaused(queue) ? 'paused' : 'running',
       policy: queue.policies.user ?? null,
       operator_policy: queue.policies.operator ?? null,
       effective_policy_definition: queue.policies.definition,
@@ -73,6 +73,14 @@ export class Views {
       ...(type !== 'classic' && { leader: NODE, members: [NODE], online: [NODE] }),
       ...this.#contents(queue),
     };
+  }
+
+  #isPaused({ type, channel }: Queue): boolean {
+    const { broker } = this.#context;
+    return (
+      (type === 'stream' ? broker.logStats(channel) : broker.queueStats(channel))?.settings.pausedAt !==
+      undefined
+    );
   }
 
   #contents(queue: Queue): Json {

@@ -137,6 +137,32 @@ describe('a classic group', () => {
     expect([a.generation, await late.join()]).toEqual([3, 'UNKNOWN_MEMBER_ID']);
   });
 
+  it('withholds the assignments during a pause, also if the coordinator restarts before the rebalance', async () => {
+    const { world, a, b } = await pair();
+    const rebalanceAfter = async (at: number | undefined) => {
+      await world.groups.setPausedAt({ groupId: 'g', at, dryRun: false });
+      await world.restart();
+      expect(await a.heartbeat()).toBe('REBALANCE_IN_PROGRESS');
+      await Promise.all([b.join(), a.join()]);
+      await Promise.all([b.sync(), a.sync()]);
+      expect(await a.heartbeat()).toBe('ok');
+      return a.assignment;
+    };
+    expect(await rebalanceAfter(1)).toBe(Buffer.from([0, 0, 0, 0, 0, 0, 255, 255, 255, 255]).toString());
+    expect((await world.describe()).isAtRest).toBe(true);
+    expect(await rebalanceAfter(undefined)).toBe(a.memberId);
+  });
+
+  it.each([{ protocolType: 'connect' }, { protocols: protocolsOf('stream') }])(
+    'cannot be paused with the members %o',
+    async (fields) => {
+      const { world } = await pair(fields, fields);
+      await expect(world.groups.setPausedAt({ groupId: 'g', at: 1, dryRun: true })).rejects.toThrow(
+        'Kafka Streams or Kafka Connect',
+      );
+    },
+  );
+
   it('elects a protocol that all support, and refuses a member without one', async () => {
     const { world, a } = await pair(
       { protocols: protocolsOf('x', 'y', 'z') },

@@ -147,6 +147,7 @@ export class ClassicGroup implements Group {
 
   heartbeat(request: Membership, connection?: AbortSignal): void {
     this.#heardFrom(this.#requireCurrent(request), connection);
+    this.#machine.followPause();
     if (this.#machine.state === 'PreparingRebalance') throw rebalanceInProgress();
   }
 
@@ -190,6 +191,11 @@ export class ClassicGroup implements Group {
 
   rebalance(): void {
     if (this.#machine.state !== 'Empty') this.#machine.rebalance();
+  }
+
+  setPausedAt(pausedAt: number | undefined): void {
+    this.#machine.record = { ...this.record, pausedAt };
+    this.#machine.followPause();
   }
 
   dropMembers(isGone: (connection: AbortSignal | undefined) => boolean): void {

@@ -1,3 +1,5 @@
+import { encodeAssignment } from '../../wire/consumer-protocol.ts';
+import { canBePaused } from '../pauses.ts';
 import { realTime, type Timer } from '../../../../base/clock.ts';
 import { peerTimeout } from '../../../../base/peer-timeout.ts';
 import { ErrorCode, KafkaError } from '../../wire/errors.ts';
@@ -72,6 +74,12 @@ export class Rebalancer {
       this.#completeJoin();
   }
 
+  /** Begins a rebalance if the members' assignments are from before a pause began or ended. */
+  followPause(): void {
+    const { pausedAt, isAssignmentWithheld = false } = this.record;
+    if (this.state === 'Stable' && (pausedAt !== undefined) !== isAssignmentWithheld) this.rebalance();
+  }
+
   /** Without members, it only checks whether the rebalance still has somebody to wait for. */
   remove(members: readonly Member[]): void {
     for (const member of members) this.memberList.remove(member, unknownMember({ groupId: this.#groupId }));
@@ -123,8 +131,13 @@ export class Rebalancer {
       return;
     }
     const byMember = new Map(assignments.map(({ memberId, assignment }) => [memberId, assignment]));
+    // Members that cannot be paused have joined a group that was paused while it was empty.
+    const pausedAt = canBePaused(this.record) ? this.record.pausedAt : undefined;
+    this.record = { ...this.record, pausedAt, isAssignmentWithheld: pausedAt !== undefined || undefined };
     for (const member of this.memberList.all)
-      member.assignment = new Uint8Array(byMember.get(member.id) ?? NO_BYTES);
+      member.assignment = new Uint8Array(
+        pausedAt === undefined ? (byMember.get(member.id) ?? NO_BYTES) : encodeAssignment({}),
+      );
     const { generation } = this.record;
     const isCurrent = (): boolean =>
       this.state === 'CompletingRebalance' && this.record.generation === generation;

@@ -180,6 +180,20 @@ describe('a group of the consumer protocol', () => {
     expect([a.told.size, await settle(a)]).toEqual([0, [4]]);
   });
 
+  it('takes the partitions away for a pause, after which its offsets can be set', async () => {
+    const { world, a, b } = await alone();
+    const reset = () =>
+      outcomeOf(
+        world.groups.setOffsets({ groupId: 'g', offsets: [{ topic: 't', partition: 0, offset: 7 }] }),
+      );
+    await world.groups.setPausedAt({ groupId: 'g', at: 1, dryRun: false });
+    await world.restart();
+    expect(await reset()).toBe('NON_EMPTY_GROUP');
+    expect([await settle(a, b), await reset(), world.offsets()]).toEqual([[0, 0], 'ok', [7]]);
+    await world.groups.setPausedAt({ groupId: 'g', dryRun: false });
+    expect(await settle(a, b)).toEqual([2, 2]);
+  });
+
   it('changes its protocol only while it is empty, and keeps its offsets', async () => {
     const { world, a, b } = await alone();
     const protocols = [{ name: 'range', metadata: Buffer.alloc(0) }];
@@ -233,6 +247,10 @@ describe('a group of the consumer protocol', () => {
         else if (roll < 90) world.setTopic(names[random.below(3)]!, random.below(7));
         else if (roll < 93) await world.restart();
         else if (roll < 95) await world.groups.forceRebalance({});
+        else if (roll < 97)
+          await outcomeOf(
+            world.groups.setPausedAt({ groupId: 'g', at: roll < 96 ? 1 : undefined, dryRun: false }),
+          ).catch(() => undefined);
         else {
           Object.assign(client, { epoch: 0, told: NO_PARTITIONS, owned: NO_PARTITIONS });
           await client.heartbeat({ memberEpoch: -1 }, { losesResponse: true });
@@ -241,6 +259,7 @@ describe('a group of the consumer protocol', () => {
         expect(owned.length, `step ${step}. ${repeatAlone(seed)}`).toBe(new Set(owned).size);
       }
       world.failsWrites = false;
+      await world.groups.setPausedAt({ groupId: 'g', dryRun: false });
       const wanted = allTopics(world.registry).filter(({ name }) =>
         clients.some(({ fields }) => (fields.topicNames ?? ['t']).includes(name)),
       );

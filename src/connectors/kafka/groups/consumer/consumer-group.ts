@@ -166,6 +166,11 @@ export class ConsumerGroup implements Group {
     this.#saveAll();
   }
 
+  setPausedAt(pausedAt: number | undefined): void {
+    this.record = { ...this.record, pausedAt };
+    if (!this.isUnused) this.#reassign(false);
+  }
+
   dropMembers(isGone: (connection: AbortSignal | undefined) => boolean): void {
     this.#remove(this.#all.filter(({ connection }) => isGone(connection)));
   }
@@ -273,7 +278,9 @@ export class ConsumerGroup implements Group {
   #reassign(isNewEpoch: boolean): void {
     const protocol = electAssignor(this.#all);
     this.#assignedAt = this.#context.topicsVersion();
-    if (!assignTargets(this.#context.registry, this.#all, protocol) && !isNewEpoch) return;
+    const names = namesOf(this.#all.map(({ profile }) => profile));
+    const topics = this.record.pausedAt === undefined ? existing(this.#context.registry, names) : [];
+    if (!assignTargets(topics, this.#all, protocol) && !isNewEpoch) return;
     this.record = { ...this.record, protocol, generation: this.record.generation + 1 };
     this.#mustSaveAll = true;
   }
@@ -346,13 +353,12 @@ export function requireRoom(registry: RegistryView, profiles: readonly Subscript
 }
 
 /** Gives each member its target, and returns whether any has changed. */
-function assignTargets(registry: RegistryView, members: readonly Member[], assignor: string): boolean {
+function assignTargets(topics: readonly Topic[], members: readonly Member[], assignor: string): boolean {
   const subscribers = members.map(({ id, profile, target }) => ({
     name: profile.instanceId ?? id,
     topics: subscribedTopics(profile),
     target,
   }));
-  const topics = existing(registry, namesOf(members.map(({ profile }) => profile)));
   const targets = ASSIGNORS.get(assignor)?.(subscribers, topics) ?? [];
   let hasChanged = false;
   for (const [i, member] of members.entries()) {

@@ -197,6 +197,11 @@ export class ShareGroup implements Group {
     this.#beginEpoch();
   }
 
+  setPausedAt(pausedAt: number | undefined): void {
+    this.record = { ...this.record, pausedAt };
+    this.#beginEpoch();
+  }
+
   dropMembers(isGone: (connection: AbortSignal | undefined) => boolean): void {
     void this.#remove([...this.#members].flatMap(([id, { connection }]) => (isGone(connection) ? id : [])));
   }
@@ -261,6 +266,7 @@ export class ShareGroup implements Group {
   }
 
   #assignmentOf(memberId: string): AssignedTopic[] {
+    if (this.record.pausedAt !== undefined) return [];
     this.#assignments ??= assignShares(this.#stored, this.#subscribedBy(this.#stored));
     return this.#assignments.get(memberId) ?? [];
   }

@@ -35,7 +35,13 @@ export const batchDeleteMessages: ManagementOperation = {
     let deleted = 0;
     for (let i = 0; i < refs.length; i += MESSAGES_PER_TAKE) {
       const orders = refs.slice(i, i + MESSAGES_PER_TAKE);
-      const take = { channel, orders, reason: 'deleted in a batch', client: client.clientId };
+      const take = {
+        channel,
+        orders,
+        inFlight: 'leave',
+        reason: 'deleted in a batch',
+        client: client.clientId,
+      } as const;
       const outcomes = await repeatIfInterrupted(async (isRepeat) => {
         const all = await client.broker.take(take);
         // A repetition does not find what the first attempt has deleted.

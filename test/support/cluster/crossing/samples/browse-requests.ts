@@ -47,7 +47,7 @@ export const BROWSE_REQUESTS: SampleList = [
     {
       cross: request('take', (p, one) => p.take(one), [], 0),
       base: TAKE,
-      values: { channel: 'other', orders: [ORDER], reason: 'delete', client: 'bob' },
+      values: { channel: 'other', orders: [ORDER], inFlight: 'take', reason: 'delete', client: 'bob' },
     },
   ],
   [
