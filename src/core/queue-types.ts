@@ -364,6 +364,8 @@ export type Removal =
 
 interface SettleDetails {
   readonly reason?: string | undefined;
+  /** See `MessageEvent.mentions`. */
+  readonly mentions?: readonly string[] | undefined;
   readonly target?: ChannelName | undefined;
   readonly targetKind?: 'log' | undefined;
   /** For messages that were published to `target` as new ones: their ids there, by their sequence here. */

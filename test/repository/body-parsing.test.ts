@@ -96,6 +96,7 @@ const NO_BODIES = {
   'connectors/mqtt/store/queues.ts': 1,
   'connectors/native/wire/descriptor.ts': 1,
   'connectors/native/wire/json-text.ts': 1,
+  'ops/actions/scratch-copy.ts': 1,
   'ops/api/messages/trace.ts': 1,
   'ops/declarations/encoded-lists.ts': 1,
   'ops/declarations/mark-writer.ts': 1,

@@ -59,6 +59,8 @@ export interface MessageEvent {
   readonly suggestion?: ChannelName | undefined;
   /** Why it happened, as a specific sentence fragment in the protocol's own terms. */
   readonly reason?: string | undefined;
+  /** The exchanges, rules and schedules that `reason` names, as it spells them. They decide who may read the reason. */
+  readonly mentions?: readonly string[] | undefined;
   /** Present if the broker discarded the message. */
   readonly dropReason?: DropReason | undefined;
   /** Who published, purged or moved the message. */
@@ -118,7 +120,7 @@ export interface MissedRoutes {
 }
 
 /** `source` is present if the route begins at another exchange than the one that was published to. */
-export type MissedRoute = Pick<MessageEvent, 'source' | 'target' | 'reason'>;
+export type MissedRoute = Pick<MessageEvent, 'source' | 'target' | 'reason' | 'mentions'>;
 
 /** A message as the clients of a resource see it. */
 export interface MessageContent {
@@ -190,6 +192,7 @@ export function newEvent(
     target: undefined,
     suggestion: undefined,
     reason: undefined,
+    mentions: undefined,
     dropReason: undefined,
     client: undefined,
     consumer: undefined,

@@ -248,6 +248,6 @@ function keyOf({ resource, messageId }: Pick<TraceEntry, 'resource' | 'messageId
 }
 
 export function reported(entry: TraceEntry): ReportedEvent {
-  const { sequence: _sequence, resourceKind: _kind, ...event } = eventOf(entry);
+  const { sequence: _sequence, resourceKind: _kind, mentions: _mentions, ...event } = eventOf(entry);
   return event;
 }

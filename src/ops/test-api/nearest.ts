@@ -198,7 +198,7 @@ function* journeyOf(
     events.push(reported(entry));
     // Of the routes that a publish missed, only those to the awaited channel explain the failure.
     for (const missed of missedEvents(entry, entry.missed?.read(entry.routingKey ?? '', isAwaited) ?? [])) {
-      const { sequence: _sequence, resourceKind: _kind, ...event } = missed;
+      const { sequence: _sequence, resourceKind: _kind, mentions: _mentions, ...event } = missed;
       events.push(event);
     }
     events.splice(0, events.length - NEAREST_EVENTS_MAX);

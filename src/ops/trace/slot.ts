@@ -99,6 +99,7 @@ export function newSlot(): Slot {
     target: undefined,
     suggestion: undefined,
     reason: undefined,
+    mentions: undefined,
     client: undefined,
     consumer: undefined,
     connection: undefined,
@@ -142,6 +143,7 @@ export function fill(slot: Slot, event: MessageEvent, sequence: number): void {
   slot.target = event.target;
   slot.suggestion = event.suggestion;
   slot.reason = shortened(event.reason);
+  slot.mentions = event.mentions;
   slot.client = shortened(event.client);
   slot.consumer = shortened(event.consumer);
   slot.connection = event.connection;
@@ -200,6 +202,7 @@ export function eventOf(entry: TraceEntry): TracedEvent {
     suggestion: entry.suggestion,
     owner: entry.owner,
     reason,
+    mentions: entry.mentions,
     client,
     consumer,
     connection: entry.connection,

@@ -288,6 +288,7 @@ describe('plan and apply', () => {
       /what the import has skipped.*Applied: no changes/s,
     );
     expect((await site.apply('main.tf', unknown, '--strict-points', 'import-skipped')).code).toBe(2);
+    expect((await site.apply('main.tf', unknown, '--strict-points', 'import-skiped')).code).toBe(2);
     await site.apply('main.tf', unknown, '--prune');
     expect(await site.ids('sns-subscription')).toEqual([]);
     expect(await site.get('resources/sqs-queue/client')).toMatchObject({

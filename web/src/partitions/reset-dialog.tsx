@@ -11,7 +11,6 @@ import { Table } from '../ui/table.tsx';
 import { countColumn } from './tables.tsx';
 import { usePost } from './use-post.ts';
 
-const TOPIC_KIND = 'kafka-topic';
 const TOPICS_OFFERED = 500;
 
 const TARGETS = {
@@ -119,7 +118,8 @@ export function ResetDialog({
   const own = resource.related.map(({ id, name }) => [id, name] as const);
   // A group without offsets reads no topic that the broker knows of, so it may be given any.
   const all =
-    useApi<ResourceList>(`resources?kind=${TOPIC_KIND}&max=${TOPICS_OFFERED}`).data?.resources ?? [];
+    useApi<ResourceList>(`resources?protocol=${resource.protocol}&role=topic&max=${TOPICS_OFFERED}`).data
+      ?.resources ?? [];
   const others = all
     .filter(({ id }) => !own.some(([one]) => one === id))
     .map(({ id, name }) => [id, name] as const);

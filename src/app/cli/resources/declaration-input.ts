@@ -9,6 +9,7 @@ import { describeError } from '../../../core/errors.ts';
 import { readTextFile } from '../../../input/files/read-file.ts';
 import { ConfigError } from '../../../ops/config/load.ts';
 import { isList } from '../../../ops/config/setting.ts';
+import { strictPointProblems } from '../../../ops/config/test-api.ts';
 import type { DeclarationFile } from '../../../ops/declarations/types.ts';
 import { readConfig, type LoadedConfig } from '../../read-config.ts';
 import { DESCRIPTORS } from '../../serving/connectors.ts';
@@ -28,6 +29,9 @@ export async function readGivenFiles(
     name?: string;
     strictPoints?: string;
   }>();
+  // Only the flag is checked, because the variable may be meant for a broker in strict mode.
+  const problems = strictPointProblems(true, command.opts<{ strictPoints?: string }>().strictPoints ?? '');
+  if (problems.length > 0) throw new CommandFailure(EXIT.usage, problems);
   const warn = (message: string): void => terminal.error(`polymq: warning: ${message}\n`);
   try {
     const { own = [], foreign = [] } = Object.groupBy(paths, (path) =>

@@ -6,6 +6,7 @@ import { encodeLists } from '../../../ops/declarations/encoded-lists.ts';
 import { describeRefusal, type DeclarationFile } from '../../../ops/declarations/types.ts';
 import { addImportOptions } from '../broker/import-options.ts';
 import { addApi, ApiClient } from '../client/api-client.ts';
+import { commaList } from '../repeated-flags.ts';
 import { CommandFailure, EXIT, type Terminal } from '../terminal/output.ts';
 import { Progress } from '../terminal/progress.ts';
 import { formatOutcome } from './declaration-text.ts';
@@ -31,6 +32,7 @@ export function declarationCommands(program: Command, terminal: Terminal): void 
       .option(
         '--strict-points <points>',
         'with import-skipped, refuse a file of which the import skips something (environment: STRICT_POINTS)',
+        commaList,
       )
       .option('--json', 'print the result as one JSON object');
   const plan = define(

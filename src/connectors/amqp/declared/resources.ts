@@ -26,7 +26,6 @@ import { delayQueueOf } from '../topology/stream-delays.ts';
 import type { Binding, Exchange, Queue } from '../model/types.ts';
 import type { Vhost } from '../topology/vhost.ts';
 
-const QUOTED_NAME = /(?:exchange|queue) '([^']+)'/g;
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 
 /** The exchanges, queues and bindings of the virtual hosts. An id is the percent-encoded virtual host and name: `%2F/orders`. */
@@ -49,13 +48,11 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
       ),
       {
         format: AMQP_FORMAT,
-        quotedInTrace: ({ resource, reason = '' }) => {
+        quotedInTrace: ({ resource, mentions }) => {
+          if (mentions === undefined) return [];
           const vhost = resource.startsWith(PREFIX) ? vhostAt(vhosts(), mapping, resource) : undefined;
           if (vhost === undefined) return [];
-          return Array.from(
-            reason.matchAll(QUOTED_NAME),
-            ([, name = '']) => [name, mapping.ruleChannel(vhost.name, name)] as const,
-          );
+          return mentions.map((name) => [name, mapping.ruleChannel(vhost.name, name)] as const);
         },
         ...collection(
           'amqp-queue',

@@ -141,6 +141,7 @@ class MissedBindings implements MissedRoutes {
       .map(({ binding, miss }) => ({
         ...(binding.source !== this.#passed[0]?.exchange.name && {
           source: channelOf(this.#mapping, this.#vhost, binding.source),
+          mentions: [binding.source],
         }),
         target: targetOf(binding),
         reason: this.#reason(binding, miss),

@@ -37,6 +37,12 @@ export interface Published {
 /** What took a publish: queues or the consumer of a direct reply. Otherwise, why it is dropped. */
 export type Reached = 'queues' | 'requester' | 'unrouted' | 'inactive-subscriber' | 'slow-subscriber';
 
+/** A reason, with the exchanges that it names. */
+interface Explanation {
+  readonly reason: string;
+  readonly mentions?: readonly string[];
+}
+
 /** What the copies of an observed publish share. */
 interface Observed {
   /** The message-id property, or else a generated id that consumers do not see. */
@@ -105,15 +111,15 @@ export class PublishEvents {
     const { publish } = published;
     const isReturned = publish.args.mandatory && reached !== 'inactive-subscriber';
     const describe = (): DropEvent | undefined => {
-      const why =
+      const { reason: why, mentions } =
         reached === 'slow-subscriber'
-          ? 'the requester of this direct reply does not read'
+          ? { reason: 'the requester of this direct reply does not read', mentions: undefined }
           : this.#whyUnroutable(published);
       const reason =
         isReturned && (publish.isTranslated !== true || publish.isKept === true)
           ? `${why}; returned to the publisher (mandatory)`
           : why;
-      return shared && { ...shared, reason, suggestion: this.#queueMeant(publish) };
+      return shared && { ...shared, reason, mentions, suggestion: this.#queueMeant(publish) };
     };
     if (isReturned && publish.isKept === true) {
       const refusal = shared && describe();
@@ -148,15 +154,17 @@ export class PublishEvents {
     return this.#meant.queue;
   }
 
-  #whyUnroutable({ publish, read }: Published): string {
+  #whyUnroutable({ publish, read }: Published): Explanation {
     const { vhost } = this.#host;
     const keys = keysOf(publish, read);
     const quoted = keys.map((key) => `'${key}'`).join(' or ');
     const exchange = vhost.exchanges.get(publish.args.exchange);
     if (exchange === undefined)
-      return publish.args.routingKey.startsWith(REPLY_QUEUE)
-        ? 'the requester of this direct reply is gone'
-        : `the default exchange has no queue named ${quoted}`;
+      return {
+        reason: publish.args.routingKey.startsWith(REPLY_QUEUE)
+          ? 'the requester of this direct reply is gone'
+          : `the default exchange has no queue named ${quoted}`,
+      };
     const noMatch = (one: Exchange): string => {
       const headers = (): string =>
         JSON.stringify(Object.fromEntries(headersOf(read.bytes))).slice(0, HEADERS_CHARS_MAX);
@@ -164,15 +172,19 @@ export class PublishEvents {
       return `no binding of exchange '${one.name}' matches ${subject}`;
     };
     const [, next, ...further] = vhost.exchangesVisited(exchange, keys, () => decodeProperties(read.bytes));
-    if (next === undefined)
-      return (
-        noMatch(exchange) +
-        (exchange.alternate === undefined
-          ? ''
-          : `, and its alternate exchange '${exchange.alternate}' does not exist`)
-      );
-    if (next.name === exchange.alternate)
-      return `${noMatch(exchange)}, and its alternate exchange '${next.name}' routed it to no queue`;
-    return `${noMatch(further.at(-1) ?? next)} (routed there from exchange '${exchange.name}')`;
+    const { name, alternate } = exchange;
+    if (next !== undefined && next.name !== alternate) {
+      const last = further.at(-1) ?? next;
+      return {
+        reason: `${noMatch(last)} (routed there from exchange '${name}')`,
+        mentions: [last.name, name],
+      };
+    }
+    if (alternate === undefined) return { reason: noMatch(exchange), mentions: [name] };
+    const result = next === undefined ? 'does not exist' : 'routed it to no queue';
+    return {
+      reason: `${noMatch(exchange)}, and its alternate exchange '${alternate}' ${result}`,
+      mentions: [name, alternate],
+    };
   }
 }

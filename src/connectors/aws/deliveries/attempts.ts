@@ -82,7 +82,13 @@ async function publishToTopic(
     const copyIds = { [delivery.sequence]: published?.MessageId ?? '' };
     return {
       kind: 'done',
-      report: { event: 'moved', target: topicResource(key), copyIds, reason: handOver.sender },
+      report: {
+        event: 'moved',
+        target: topicResource(key),
+        copyIds,
+        reason: handOver.sender,
+        mentions: [handOver.sender],
+      },
     };
   } catch (error) {
     if (!(error instanceof AwsError)) throw error;

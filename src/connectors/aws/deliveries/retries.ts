@@ -117,10 +117,11 @@ function giveUp(
       target: target.Arn,
       reason: whole,
     });
-    return { kind: 'drop', dropReason: 'delivery-failed', reason: whole };
+    return { kind: 'drop', dropReason: 'delivery-failed', reason: whole, mentions: [sender] };
   }
   const details = {
     reason,
+    mentions: [sender],
     consumer: target.Arn,
     target: broker.baseOf(message.channel),
     attempt: delivery.receiveCount,

@@ -109,6 +109,7 @@ function plan(services: QueueContext, one: HandOver, last: LastBody): Planned | 
       messageId: one.id,
       consumer: key,
       reason,
+      mentions: [one.sender],
     }));
     return undefined;
   }

@@ -39,7 +39,7 @@ export type RetryPolicy = (delivery: Delivery) => RetryDecision;
 export type RetryDecision =
   /** Without `delayMs`, the queue's back-off applies. */
   | { readonly kind: 'retry'; readonly delayMs?: number | undefined }
-  | ({ readonly kind: 'drop' } & Drop)
+  | ({ readonly kind: 'drop' } & Drop & Pick<SettleReport, 'mentions'>)
   | DeadLetterDecision;
 
 interface DeadLetterDecision {
@@ -78,7 +78,9 @@ export async function applyOutcome(
     if (decision.kind === 'retry') {
       await broker.settle({ tokens, settlement: requeue('failed', decision.delayMs), report });
     } else if (decision.kind === 'drop') {
-      await applyOutcome(broker, tokens, dropOutcome(decision.dropReason, decision.reason), isAckDurable);
+      const { dropReason, reason, mentions } = decision;
+      const report = { event: 'dropped', dropReason, reason, mentions } as const;
+      await applyOutcome(broker, tokens, { kind: 'done', report }, isAckDurable);
     } else await deadLetter(broker, delivery, decision);
   }
 }

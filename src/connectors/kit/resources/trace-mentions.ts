@@ -3,7 +3,7 @@ import type { ChannelName } from '../../../core/channel-name.ts';
 import type { MessageEvent } from '../../../core/ports/observer.ts';
 
 /** The fields of an event, or of a reason for waiting, that can name a group, a route or a subscription. */
-export type TraceMention = Pick<MessageEvent, 'resource' | 'consumer' | 'client' | 'reason'>;
+export type TraceMention = Pick<MessageEvent, 'resource' | 'consumer' | 'client' | 'reason' | 'mentions'>;
 
 /**
  * Returns the test for whether a trace names a resource that the client may not see. The test lasts for one request, so it may cache.
@@ -11,5 +11,5 @@ export type TraceMention = Pick<MessageEvent, 'resource' | 'consumer' | 'client'
  */
 export type HiddenInTrace = (client: Client) => (mention: TraceMention) => boolean;
 
-/** The channels of the resources that an event's reason names in single quotes, by those names. */
+/** The channels of an event's `mentions` that its reason has in single quotes, by those names. */
 export type QuotedInTrace = (mention: TraceMention) => readonly (readonly [name: string, ChannelName])[];

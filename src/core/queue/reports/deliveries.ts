@@ -101,6 +101,7 @@ export function reportLeasesEnded(
     }
     if (report !== undefined) {
       event.reason = report.reason;
+      event.mentions = report.mentions;
       event.target = report.target;
       event.client = report.client;
     }

@@ -258,7 +258,14 @@ function eventsJson(events: readonly TracedEvent[], client: Client): Json<'Trace
   const visible = (name: ChannelName | undefined): ChannelName | undefined =>
     name !== undefined && (client.sees('queue', name) || client.sees('log', name)) ? name : undefined;
   return events.map(
-    ({ sequence: _sequence, clues: _clues, owner: _owner, isMissedRoute: _isMissedRoute, ...event }) => ({
+    ({
+      sequence: _sequence,
+      clues: _clues,
+      owner: _owner,
+      isMissedRoute: _isMissedRoute,
+      mentions: _mentions,
+      ...event
+    }) => ({
       ...event,
       source: visible(event.source),
       target: visible(event.target),

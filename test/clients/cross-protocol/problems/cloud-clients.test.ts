@@ -47,7 +47,8 @@ async function startGoogle(scene: Scene): Promise<QueueOfApplication> {
   const subscription = clients.pubsub.subscription(subscriptionOf(scene.name));
   subscription.on('message', (message) => (String(message.data) === 'fail' ? message.nack() : message.ack()));
   onTestFinished(() => subscription.close().then(() => clients.close()));
-  return { scene, sender, channel: pubSub.channelOf(scene.name) };
+  const { channelOf } = pubSub;
+  return { scene, sender, channel: channelOf(scene.name) };
 }
 
 async function startAzure(scene: Scene): Promise<QueueOfApplication> {

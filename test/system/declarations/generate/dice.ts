@@ -14,7 +14,7 @@ export class Dice {
     this.#place = place;
   }
 
-  /** The dice of two files, of which the second makes a random share of the decisions anew. */
+  /** The dice of two files, of which the second makes a random share of the decisions again. */
   static pair(random: Random): readonly [Dice, Dice] {
     const drift = [0.1, 0.3, 0.6, 1][random.below(4)]!;
     const first = new Map<string, number>();

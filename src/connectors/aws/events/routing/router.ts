@@ -236,8 +236,8 @@ export class Router {
       ...(isKept && missed !== undefined && { missed, routingKey: event.text }),
     });
     if (!isKept)
-      for (const { reason } of missed?.read(event.text) ?? [])
-        events.report({ event: 'filtered', ...about, reason });
+      for (const { reason, mentions } of missed?.read(event.text) ?? [])
+        events.report({ event: 'filtered', ...about, reason, mentions });
   }
 
   #reportDrops({ incoming: { bus, event, senderId }, ruleSet, rules }: Route): void {
@@ -267,6 +267,9 @@ export class Router {
       }));
     for (const { name, record } of rules)
       if (record.targets.length === 0)
-        drop('unrouted', () => ({ reason: `rule ${name} matches, but has no targets` }));
+        drop('unrouted', () => ({
+          reason: `rule ${name} matches, but has no targets`,
+          mentions: [`rule ${name}`],
+        }));
   }
 }

@@ -95,8 +95,9 @@ export class RuleSet implements MissedRoutes {
         );
         if (targets.length === 0) continue;
         explained++;
-        const reason = `rule ${rule.name}: ${isMatch ? 'it is disabled' : explain(rule.pattern, event)}`;
-        for (const target of targets) routes.push({ target, reason });
+        const label = `rule ${rule.name}`;
+        const reason = `${label}: ${isMatch ? 'it is disabled' : explain(rule.pattern, event)}`;
+        for (const target of targets) routes.push({ target, reason, mentions: [label] });
       }
     } catch (error) {
       if (!(error instanceof StepLimitError)) throw error;

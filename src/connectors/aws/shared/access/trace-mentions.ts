@@ -26,10 +26,10 @@ export function hideUnlisted(
           .filter(({ owned }) => isListed(client, () => owned))
           .flatMap(({ names }) => names),
       );
-    return ({ resource, consumer, reason = '', client: sender = '' }) => {
+    return ({ resource, consumer, mentions = [], client: sender = '' }) => {
       if (!client.isIsolated || !resource.startsWith(prefix)) return false;
       if (client.may({ kind: 'queue', access: 'manage', channel: resource })) return false;
-      return [consumer, SENDER.exec(reason)?.[0], SENDER.exec(sender)?.[0]].some(
+      return [consumer, ...mentions, SENDER.exec(sender)?.[0]].some(
         (name) => name !== undefined && !byParent.getOrInsertComputed(resource, listedNames).has(name),
       );
     };
