@@ -182,8 +182,8 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
       },
     });
     await send(running.broker, 'orders');
-    // A drop, and the problem that it is, give their metrics a series.
-    const settings = { maxLength: 1, overflow: 'drop-head' } as const;
+    // A pause, a drop and the problem that it is give their metrics a series.
+    const settings = { maxLength: 1, overflow: 'drop-head', pausedAt: 1 } as const;
     await running.broker.change([{ do: 'create-queue', channel: channelName('full'), settings }]);
     await send(running.broker, 'full', 'full');
     await running.testApi!.advance({ advanceMs: 11_000 });

@@ -197,12 +197,12 @@ describe.skipIf(natsMissing !== undefined)('a cluster', () => {
     await expect.poll(queuesWithAge, { timeout: 30_000 }).toEqual(names);
     const exported = seriesOf(texts.join('')).map(({ name }) => name);
     const used = RULES.flatMap(({ expr }) => expr.match(/polymq_\w+/g) ?? []);
-    // This cluster has no Kafka, routes, TLS, quotas, declarations, problems or drops.
+    // This cluster has no Kafka, routes, TLS, quotas, declarations, problems, pauses or drops.
     expect(
       used.filter(
         (name) =>
           !exported.includes(name) &&
-          !/_(kafka|route|certificate|quota|declaration|resource|queue_dropped)_/.test(name),
+          !/_(kafka|route|certificate|quota|declaration|resource|queue_dropped|queue_paused)(_|$)/.test(name),
       ),
     ).toEqual([]);
     for (const node of cluster.nodes) {

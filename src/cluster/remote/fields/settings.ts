@@ -10,7 +10,7 @@ import type {
 } from '../../../core/queue-types.ts';
 import { SENT, sentSince, sentWith, type FieldTable } from './table.ts';
 
-const PAUSED_AT = sentWith('admin.pause', '0.9.0');
+const PAUSED_AT = sentWith('pause', '0.9.0');
 
 export const QUEUE_SETTINGS = {
   durable: SENT,
