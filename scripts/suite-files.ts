@@ -53,6 +53,7 @@ export const HEAVY = files([
   'system/other-languages/h2spec',
   'system/other-languages/kafka/schema-registry/{java-parsers,serializers}',
   'system/other-languages/kafka/{admin-tools,codec,connect,console-tools,groups,kafka-go,mirror-maker,streams,transactions}',
+  'system/other-languages/problems/*',
   'system/other-languages/recovery/*',
   'system/other-languages/service-bus/*',
   'system/other-languages/stomp/clients',

@@ -9,6 +9,7 @@ export interface ReaderPartition extends TopicPartition {
   readonly log: ChannelName;
   /** Undefined before the first commit. */
   readonly offset?: number | undefined;
+  readonly committedAt?: number;
   readonly finished?: number | undefined;
 }
 

@@ -2,7 +2,6 @@ import { inSlices } from '../../base/slices.ts';
 import { nextTurn } from '../../base/turn.ts';
 import { pauseReason } from '../../connectors/kit/delivery/run-as-user.ts';
 import { NATIVE_KINDS, type KindDescription } from '../../connectors/kit/resources/resource-kinds.ts';
-import { lagOf, type ReaderOffset } from '../../connectors/kit/resources/partitions.ts';
 import {
   isVisible,
   showsChannel,
@@ -18,6 +17,7 @@ import type { Rates } from '../history/series.ts';
 import type { Json } from '../api/responses/json.ts';
 import { pausedAtOf } from '../pauses/paused.ts';
 import { aliasResources } from './aliases.ts';
+import { partitionsOfReader, totalLag } from './reader-lag.ts';
 import { STRAY_QUEUE, strayQueues } from './stray-queues.ts';
 import type { Caller, ResourceServiceParts } from './types.ts';
 
@@ -142,7 +142,7 @@ export class ResourceView {
   /** Fetches what `statsOf` needs of these resources: the facts about their groups, and in a cluster their counts. */
   async refresh(resources: readonly Resource[]): Promise<void> {
     await Promise.all(resources.flatMap(({ flow }) => flow?.refresh?.() ?? []));
-    await this.parts.broker.refresh([...new Set(resources.flatMap(channelsOf))]);
+    await this.parts.broker.refresh([...new Set(resources.flatMap((one) => channelsOf(this.manager, one)))]);
     const queues: QueueStats[] = [];
     await inSlices(resources, (resource) => {
       const stats = this.#queueStatsOf(resource);
@@ -164,11 +164,6 @@ export class ResourceView {
     return header === undefined ? undefined : { header, seen };
   }
 
-  /** A reader's offsets in the topics that the caller may see. */
-  offsetsOf(reader: Resource): readonly ReaderOffset[] {
-    return (reader.progress?.().offsets ?? []).filter(({ log }) => this.client.sees('log', log));
-  }
-
   historyKeyOf(resource: Resource): string {
     if (resource.partitions !== undefined) return `parts:${resource.channel}`;
     if (!hasChannel(resource)) return `${resource.kind}:${resource.id}`;
@@ -185,7 +180,7 @@ export class ResourceView {
     const { broker, clock } = this.parts;
     const { inRate, outRate, deadLetterRate } = this.#ratesOf(this.historyKeyOf(resource));
     if (resource.usesLog) {
-      const logs = channelsOf(resource).map((log) => broker.logStats(log));
+      const logs = channelsOf(this.manager, resource).map((log) => broker.logStats(log));
       const sum = (name: 'events' | 'bytes' | 'subscriptions'): number =>
         logs.reduce((total, stats) => total + (stats?.[name] ?? 0), 0);
       const partitions = resource.partitions && logs.length;
@@ -248,13 +243,12 @@ export class ResourceView {
 
   #readerStats(reader: Resource): ResourceStats {
     const { broker, clock } = this.parts;
-    const offsets = this.offsetsOf(reader);
-    const lastCommit = offsets.reduce((latest, { committedAt }) => Math.max(latest, committedAt), 0);
+    const partitions = partitionsOfReader(this.manager, reader).filter(({ log }) =>
+      this.client.sees('log', log),
+    );
+    const lastCommit = partitions.reduce((latest, { committedAt = 0 }) => Math.max(latest, committedAt), 0);
     return {
-      lag: offsets.reduce(
-        (sum, { offset, log, finished }) => sum + lagOf(offset, broker.logStats(log), finished),
-        0,
-      ),
+      ...totalLag(broker, partitions),
       consumers: reader.progress?.().memberCount ?? 0,
       idleMs: lastCommit === 0 ? undefined : Math.max(0, clock.now() - lastCommit),
     };
@@ -312,8 +306,8 @@ export function matches({ name, id, channel }: Resource, hasText: (text: string)
 }
 
 /** The queues and logs that its stats come from. */
-function channelsOf(resource: Resource): readonly ChannelName[] {
-  if (resource.progress !== undefined) return resource.progress().offsets.map(({ log }) => log);
+function channelsOf(manager: ResourceManager, resource: Resource): readonly ChannelName[] {
+  if (resource.progress !== undefined) return partitionsOfReader(manager, resource).map(({ log }) => log);
   return (
     resource.flow?.channels ??
     resource.partitions?.() ??

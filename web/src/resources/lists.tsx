@@ -3,6 +3,7 @@ import { age, count, moment, nameOf, plural, rate, shorten } from '../lib/format
 import { formatValue, valueAt } from '../lib/json.ts';
 import { allKinds, presentationOf } from '../lib/protocols.ts';
 import { linkTo } from '../lib/route.ts';
+import { lagText } from '../partitions/tables.tsx';
 import { TypeMark } from '../ui/layout.tsx';
 import { Figure, type Column } from '../ui/table.tsx';
 import { BlockedNote, groupsLink } from './groups.tsx';
@@ -134,7 +135,11 @@ const FILTER: Column<Resource> = {
   },
 };
 
-const WAITING = withBlocked(figure('Backlog', 'backlog', ({ ready, lag }) => count(ready ?? lag)));
+const WAITING = withBlocked(
+  figure('Backlog', 'backlog', (stats) =>
+    stats.partitionsWithUnknownLag === undefined ? count(stats.ready ?? stats.lag) : lagText(stats),
+  ),
+);
 
 export const BACKLOG_COLUMNS = [NAME, TYPE, WAITING, minor(OLDEST), CONSUMERS];
 
@@ -175,7 +180,7 @@ export const LISTS: readonly List[] = [
     page: 'groups',
     title: 'Consumer groups',
     about: 'Groups that read the partitions of topics, and how far they are behind.',
-    columns: [NAME, TYPE, { ...CONSUMERS, title: 'Members' }, figure('Lag', 'lag', ({ lag }) => count(lag))],
+    columns: [NAME, TYPE, { ...CONSUMERS, title: 'Members' }, figure('Lag', 'lag', lagText)],
   },
   {
     page: 'routing',

@@ -106,10 +106,10 @@ export function printList(
       lag: 'LAG',
       backlog: 'BACKLOG',
     })
-      .filter(([name]) => resources.some(({ stats }) => name in stats))
+      .filter(([name]) => resources.some((one) => name in one.stats || name in unknownsOf(one)))
       .map(([name, heading]) => ({
         heading,
-        value: (row: (typeof resources)[number]) => row.stats[name] ?? '',
+        value: (row: (typeof resources)[number]) => unknownsOf(row)[name] ?? row.stats[name] ?? '',
       })),
     ...(resources.some(stateOf) ? [{ heading: 'STATE', value: stateOf }] : []),
   ]);
@@ -143,7 +143,7 @@ export function printDetail(
   const sections = {
     [`${type} ${name}`]: [...linesOf({ id, channel }), ...linesOf(addresses)],
     Settings: linesOf(definition),
-    Now: linesOf({ state: resource.state, ...stats, ...unknownsOf(stats), subscriptions }),
+    Now: linesOf({ state: resource.state, ...stats, ...unknownsOf(resource), subscriptions }),
     'Next times': resource.nextTimes?.map((time) => new Date(time).toISOString()) ?? [],
     ...partitionSections(resource),
     Sessions: sessionLines(resource),
@@ -158,9 +158,18 @@ export function printDetail(
     if (lines.length > 0) terminal.out(`${[heading, ...lines].map(escapeLine).join('\n  ')}\n`);
 }
 
-/** The figures that apply to a resource, and that the broker cannot give. */
-function unknownsOf(stats: Stats): Record<string, string> {
+/** The figures that apply to a resource, and that the broker may not know. */
+function unknownsOf({ stats, role }: v.InferOutput<typeof summary>): Record<string, string | number> {
+  if (role === 'reader') return { lag: lagText(stats) };
   return 'delivered' in stats && !('returned' in stats) ? { returned: 'unknown' } : {};
+}
+
+function lagText({
+  lag,
+  partitionsWithUnknownLag,
+}: Partial<Record<'lag' | 'partitionsWithUnknownLag', number | undefined>>): string | number {
+  if (lag === undefined) return 'unknown';
+  return partitionsWithUnknownLag === undefined ? lag : `at least ${lag}`;
 }
 
 function tableLines<Row>(rows: readonly Row[], columns: Record<string, Column<Row>['value']>): string[] {
@@ -197,7 +206,7 @@ function partitionSections(resource: v.InferOutput<typeof detail>): Record<strin
     Groups: tableLines(readers, {
       GROUP: (row) => row.name,
       MEMBERS: (row) => row.consumers,
-      LAG: (row) => row.lag ?? '',
+      LAG: lagText,
     }),
     Members: tableLines(members, {
       'CLIENT ID': (row) => row.clientId,
@@ -218,7 +227,7 @@ function partitionSections(resource: v.InferOutput<typeof detail>): Record<strin
         PARTITION: (row) => row.partition,
         COMMITTED: (row) => row.committed ?? '',
         END: (row) => row.end,
-        LAG: (row) => row.lag ?? '',
+        LAG: lagText,
         MEMBER: (row) => row.member ?? '',
       }),
       ...(offsetsTotal > offsets.length ? [`${offsetsTotal - offsets.length} more are not shown.`] : []),
