@@ -307,7 +307,13 @@ function subjectOfSource({ manager, parts }: ResourceView, { source: { kind, cha
 }
 
 /** Consumers that choose their own partitions commit without being members, so a recent commit counts as a consumer. */
-function readerProblems({ lag = 0, consumers = 0, idleMs = Infinity }: ResourceStats): readonly Problem[] {
-  if (lag === 0 || consumers > 0 || idleMs < ABSENCE_MS_MAX) return [];
-  return [problem('no-consumer', `It is ${messages(lag)} behind and has no members.`)];
+function readerProblems(stats: ResourceStats): readonly Problem[] {
+  const { lag = 0, partitionsWithUnknownLag: unknown = 0, consumers = 0, idleMs = Infinity } = stats;
+  if (lag + unknown === 0 || consumers > 0 || idleMs < ABSENCE_MS_MAX) return [];
+  const partitions = unknown === 1 ? '1 partition that has' : `${unknown} partitions that have`;
+  const message =
+    lag === 0
+      ? `It has no members, and its lag is unknown in ${partitions} records and no commit.`
+      : `It is ${unknown === 0 ? '' : 'at least '}${messages(lag)} behind and has no members.`;
+  return [problem('no-consumer', message)];
 }

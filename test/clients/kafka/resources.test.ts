@@ -279,7 +279,7 @@ describe('a consumer group as a resource', () => {
     await commit(await wireOf(server()), 'slow/team 1', 'lagged', [1, 4, 2]);
     expect(await api.detail('group', 'slow/team 1')).toMatchObject({
       role: 'reader',
-      actions: ['delete', 'reset-offsets'],
+      actions: ['delete', 'reset-offsets', 'pause'],
       stats: { lag: 5, consumers: 0 },
       offsets: [3, 0, 2].map((lag, partition) => ({ topic: 'lagged', partition, end: 4, lag })),
     });

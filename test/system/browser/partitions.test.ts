@@ -1,13 +1,15 @@
 import { gzipSync } from 'node:zlib';
 import axe from 'axe-core';
 import { chromium, type Browser, type Page } from 'playwright-core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { take } from '../../clients/cross-protocol/problems/scene.ts';
 import { KafkaAdminApi, transact } from '../../clients/kafka/admin-support.ts';
 import { batchOf, commit, produce, wireOf } from '../../clients/kafka/kafka-server.ts';
 import { urlOf, useServer } from '../../support/broker/server.ts';
 import { DESKTOP, showView } from '../../support/console/console-pages.ts';
 import { program } from '../../support/harness/foreign.ts';
 import { setGroup, ShareMember } from '../../support/kafka/share-member.ts';
+import { kafka } from '../../support/uniform-clients/kafka.ts';
 
 const found = program('chromium');
 const PATIENCE = { timeout: 60_000 };
@@ -77,6 +79,25 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     expect((await api.detail('group', 'orders-readers')).stats.lag).toBe(2);
     await press('Reset offsets');
     await column('Offsets', 'Lag').toEqual(['0', '0']);
+  });
+
+  it('shows the lag of a group without commits as unknown, and resets it in a topic of choice', async () => {
+    await api.topic('fresh');
+    await produce(await wireOf(server()), 'fresh', batchOf(['a', 'b']));
+    const client = await kafka.connect({ port: (listener) => server().address(listener).port });
+    onTestFinished(() => client.cut());
+    await take(await client.consume('fresh', { group: 'fresh-readers' }), 2);
+    await go('#/kafka-group/fresh-readers');
+    await column('Offsets', 'Lag').toEqual(['Unknown']);
+    await go('#/groups?search=fresh');
+    await column('Consumer groups', 'Lag').toEqual(['Unknown']);
+    await client.close();
+    await page.getByRole('link', { name: 'fresh-readers' }).click();
+    await press('Reset offsets');
+    await page.getByLabel('Topic').selectOption('fresh');
+    await column('New offsets', 'After').toEqual(['0']);
+    await press('Reset offsets');
+    await column('Offsets', 'Lag').toEqual(['2']);
   });
 
   it('shows what each member of a share group holds', async () => {

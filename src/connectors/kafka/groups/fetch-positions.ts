@@ -97,13 +97,20 @@ export class FetchPositions {
 
 /**
  * Picks a member's position from those with its client id and host, which may belong to other groups or be left from an earlier assignment.
- * It is the nearest one past the committed offset, or without a commit the one that is furthest behind.
+ * It is one that begins at the committed offset, or else the nearest one past it. Without a commit, it is the one that is furthest behind.
+ * Of equal ones, that with the fewest repeated fetches wins, so that a member is not blamed for another group's failures.
  */
 export function positionOfMember(
   candidates: readonly FetchPosition[],
   committed: number | undefined,
 ): FetchPosition | undefined {
-  const sorted = candidates.toSorted((a, b) => a.next - b.next || a.asked - b.asked);
+  const sorted = candidates.toSorted((a, b) => a.next - b.next || a.asked - b.asked || a.repeats - b.repeats);
   if (committed === undefined) return sorted[0];
-  return sorted.find(({ next }) => next > committed) ?? sorted.find(({ next }) => next === committed);
+  const past = sorted.filter(({ next }) => next > committed);
+  const [atCommit] = past
+    .filter(
+      ({ asked, repeats, repeatedAt }) => asked === committed || (repeats > 0 && repeatedAt === committed),
+    )
+    .sort((a, b) => a.repeats - b.repeats);
+  return atCommit ?? past[0] ?? sorted.find(({ next }) => next === committed);
 }

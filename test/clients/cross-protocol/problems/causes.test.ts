@@ -7,6 +7,7 @@ import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.
 import { sns } from '../../../support/uniform-clients/sns.ts';
 import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.ts';
 import { runCli } from '../../../support/broker/cli.ts';
+import { commit } from '../../kafka/kafka-server.ts';
 import { countOf, expectHarmless, PATIENTLY } from './applications.ts';
 import { webhook, WITH_TARGETS } from './incidents/delivery-failing.ts';
 import { failingOn, finish } from './incidents/incident.ts';
@@ -229,6 +230,26 @@ it('reports a group that falls behind in all its partitions once', async () => {
     step++;
   });
   expect(seen).toMatchObject([{ code: 'falling-behind', waiting: 108, consumer: 'kafkajs' }]);
+});
+
+it('warns of a stopped group whose lag is unknown, and does not show that lag as 0', async () => {
+  const scene = newScene();
+  const client = await scene.connect(kafka);
+  await client.create(scene.name, { partitions: 3 });
+  for (const partition of [0, 1, 2]) await client.send(scene.name, bodies(80, { record: { partition } }));
+  const wire = await scene.kafkaWire('worker');
+  const listed = async () =>
+    (await runCli(scene.server, ['resources', 'list', scene.name, '--kind', 'kafka-group'])).out;
+  await commit(wire, scene.name, scene.name, [80]);
+  expect(await listed()).toMatch(/ unknown\n/);
+  expect(await scene.step(70_000)).toMatchObject([
+    { code: 'no-consumer', ...saying(/no members.* lag is unknown in 2 partitions/) },
+  ]);
+  await commit(wire, scene.name, scene.name, [80, 70]);
+  expect(await listed()).toMatch(/ at least 10\n/);
+  expect(await scene.step(70_000)).toMatchObject([saying(/at least 10 messages behind/)]);
+  await commit(wire, scene.name, scene.name, [80, 80, 80]);
+  expect(await scene.step(70_000)).toEqual([]);
 });
 
 describe('an SNS webhook', () => {
