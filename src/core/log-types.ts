@@ -135,7 +135,10 @@ export interface LogStats {
   readonly firstSequence: number;
   /** 0 = nothing was ever appended. */
   readonly lastSequence: number;
+  /** Of a batch log: its offsets, some of which may have no committed record. */
   readonly events: number;
+  /** Of a batch log: a counter of committed records, for rates. It starts again with each leader. */
+  readonly committedRecords?: number;
   readonly bytes: number;
   readonly subscriptions: number;
 }

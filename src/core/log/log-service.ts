@@ -350,6 +350,7 @@ export class LogService {
       firstSequence,
       lastSequence,
       events: lastSequence + 1 - firstSequence,
+      ...(log.batches && { committedRecords: log.batches.committedRecords }),
       bytes: log.bytes,
       subscriptions: log.subscriptions.size,
     };

@@ -242,12 +242,16 @@ export class History {
     const { broker, placement, events } = this.#parts;
     round.channels++;
     if (!placement.owns({ log: name })) return;
-    const { lastSequence = 0, settings } = broker.logStats(name) ?? {};
+    const {
+      lastSequence = 0,
+      committedRecords: arrived = lastSequence,
+      settings,
+    } = broker.logStats(name) ?? {};
     // Sequences do not start again when a partition moves to this node.
     const hasMoved = placement.isPartitioned && !this.#series.log.has(name);
     const series = this.#open('log', name);
-    const inRate = hasMoved ? 0 : rateOf(round, lastSequence, series.arrived);
-    series.arrived = lastSequence;
+    const inRate = hasMoved ? 0 : rateOf(round, arrived, series.arrived);
+    series.arrived = arrived;
     if (settings?.batchFormat !== undefined && inRate > 0) {
       const whole = settings.partOf ?? name;
       round.partRates.set(whole, (round.partRates.get(whole) ?? 0) + inRate);

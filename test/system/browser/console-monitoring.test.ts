@@ -34,6 +34,11 @@ describe.skipIf(found === undefined)('monitoring in the console', () => {
     await see('Several');
     await follow('AMQP exchange twin');
     await expect.poll(() => page().url(), PATIENCE).toContain(exchange('twin'));
+    await shop().admin('resources/amqp-binding', { source: 'twin', destination: 'twin' });
+    await shop().publish(exchange('twin'), 'through both');
+    await go('#/trace?find=through both', '.timeline');
+    await page().locator('.lane').getByRole('link', { name: 'amqp.default.twin' }).first().click();
+    await see('Several');
     await go('#/channels/amqp.default.deleted');
     await see('Nothing has this name');
   });

@@ -1,7 +1,7 @@
 import axe from 'axe-core';
 import { chromium } from 'playwright-core';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { ORDER, register, startWithSchemas } from '../../clients/kafka/schema-rig.ts';
+import { ORDER, prefixed, produceTo, register, startWithSchemas } from '../../clients/kafka/schema-rig.ts';
 import { urlOf } from '../../support/broker/server.ts';
 import { DESKTOP, showView } from '../../support/console/console-pages.ts';
 import { program } from '../../support/harness/foreign.ts';
@@ -55,5 +55,17 @@ describe.skipIf(found === undefined)('schemas in the console', () => {
     await texts('td[data-title="Value"]').toEqual([
       'Avro{"order":"A-101","total":12,"state":"NEW","note":""}',
     ]);
+    await page.getByRole('dialog').getByRole('link', { name: 'orders-value, version 2' }).waitFor();
+
+    const fields = [{ name: 'ref', type: 'string' }];
+    const union = ['Card', 'Refund'].map((name) => ({ type: 'record', name, fields }));
+    const { id } = await register(registryUrl, 'payments', union);
+    await produceTo(running, { value: prefixed(id, Buffer.from('\x02\x04r1')) });
+    await page.reload();
+    await page.getByRole('button', { name: '{"ref":"r1"}' }).click();
+    await page.getByText(`Type Refund. Schema ${id}: payments, version 1`).waitFor();
+    expect(JSON.parse(await page.locator('dialog pre').first().innerText())).toEqual({
+      Refund: { ref: 'r1' },
+    });
   });
 });

@@ -3,6 +3,7 @@ import type { Message } from '../api/types.ts';
 import { download } from '../lib/download.ts';
 import { bytes, count, shorten } from '../lib/format.ts';
 import { hexDump } from '../lib/hex.ts';
+import { linkTo } from '../lib/route.ts';
 import { BodyBlock } from '../ui/code.tsx';
 import { PairsSection } from './pairs-section.tsx';
 
@@ -66,7 +67,7 @@ export function Body({ message }: { readonly message: Content }) {
 }
 
 function Decoded({ decoded }: { readonly decoded: NonNullable<Content['decoded']> }) {
-  const { body, bodyEncoding, encodings, notes, truncated } = decoded;
+  const { exactBody: body = decoded.body, bodyEncoding, encodings, notes, truncated } = decoded;
   const isBinary = bodyEncoding === 'base64';
   return (
     <section>
@@ -78,9 +79,32 @@ function Decoded({ decoded }: { readonly decoded: NonNullable<Content['decoded']
           {truncated && ', only the beginning'}
         </small>
       </h3>
+      <SchemaNote decoded={decoded} />
       {notes.length > 0 && <p class="muted preview-note">{notes.join(' ')}</p>}
       {body !== undefined && <BodyBlock text={body} isBase64={isBinary} what="the decoded body" />}
     </section>
+  );
+}
+
+function SchemaNote({
+  decoded: { recordType, schema },
+}: {
+  readonly decoded: NonNullable<Content['decoded']>;
+}) {
+  if ((recordType ?? schema) === undefined) return null;
+  return (
+    <p class="muted preview-note">
+      {recordType !== undefined && `Type ${recordType}. `}
+      {schema && `Schema ${schema.id}`}
+      {schema?.versions.map(({ subject, version }, index) => (
+        <span key={`${subject} ${version}`}>
+          {index === 0 ? ': ' : ', '}
+          <a href={linkTo('schemas', subject, { version })}>
+            {subject}, version {version}
+          </a>
+        </span>
+      ))}
+    </p>
   );
 }
 

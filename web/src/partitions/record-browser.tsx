@@ -53,7 +53,11 @@ function columnsOf(open: (record: TopicRecord) => void): readonly Column<TopicRe
           <span class="muted">null</span>
         ) : (
           <>
-            {keyEncoding === 'base64' && decoded?.key === undefined && <span class="badge">base64</span>}{' '}
+            {keyEncoding === 'base64' && decoded?.key === undefined && (
+              <>
+                <span class="badge">base64</span>{' '}
+              </>
+            )}
             <code>{shorten(decoded?.key?.text ?? key, KEY_CHARACTERS)}</code>
           </>
         ),

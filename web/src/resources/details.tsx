@@ -172,7 +172,10 @@ function Figures({ resource }: { readonly resource: ResourceDetail }) {
           count(subscriptions),
         ],
         ['Published', rate(stats.inRate)],
-        ['Stored messages', stats.events === undefined ? undefined : count(stats.events)],
+        [
+          stats.partitions === undefined ? 'Stored messages' : 'Stored offsets',
+          stats.events === undefined ? undefined : count(stats.events),
+        ],
       ];
   return (
     <>

@@ -144,10 +144,14 @@ function Views({
   if (channel === undefined) return <Details resource={resource} fields={fields} />;
   const stored =
     stats.ready === undefined ? stats.events : stats.ready + (stats.inFlight ?? 0) + (stats.delayed ?? 0);
+  // A topic with partitions counts offsets, which transaction markers and aborted or compacted records also take.
+  const isCountExact = stats.partitions === undefined;
   const delayedTab = presentationOf(kind)?.delayedTab;
   const views = [
     { tab: '', title: 'Overview' },
-    ...(stored === undefined ? [] : [{ tab: 'messages', title: 'Messages', badge: count(stored) }]),
+    ...(stored === undefined
+      ? []
+      : [{ tab: 'messages', title: 'Messages', ...(isCountExact && { badge: count(stored) }) }]),
     ...(resource.hasOrderedGroups === true ? [{ tab: 'groups', title: 'Groups' }] : []),
     ...(delayedTab === undefined ? [] : [{ tab: 'delayed', title: delayedTab }]),
     { tab: 'live', title: 'Live' },

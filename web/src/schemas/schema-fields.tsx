@@ -6,6 +6,8 @@ import { propertiesOf, type Draft, type SendTarget } from '../messages/draft.ts'
 import { Labelled, TextField } from '../ui/inputs.tsx';
 
 const SUGGESTIONS_MAX = 200;
+const UNION_HELP =
+  ' A union takes the first branch that fits, unless you name one, as in {"shop.Refund": {…}}.';
 
 /** The subjects with which the send form encodes. It is hidden while the registry has none. */
 export function SchemaFields(props: {
@@ -44,7 +46,7 @@ export function SchemaFields(props: {
       </datalist>
       <SubjectField
         label="Schema"
-        help="The subject with which the JSON is encoded. Leave it empty to send the text as it is."
+        help={`The subject with which the JSON is encoded. Leave it empty to send the text as it is.${type === 'AVRO' ? UNION_HELP : ''}`}
         listId={listId}
         value={subject}
         set={set('subject')}

@@ -30,6 +30,17 @@ export interface DecodedStep {
   readonly recordType?: string | undefined;
   /** Present if the format's standard JSON may differ from `body`. It decodes the same bytes again. */
   readonly standard?: (() => DecodedStep | DecodingProblem) | undefined;
+  /** Present if encoding `body` may give another value, such as another branch of a union. Its JSON does not. */
+  readonly exact?: (() => DecodedStep | DecodingProblem) | undefined;
+  /** Present if a registry's schema was used. */
+  readonly schema?: (() => UsedSchema) | undefined;
+}
+
+export interface UsedSchema {
+  /** A number or a GUID. */
+  readonly id: string;
+  /** Those that the client may see. */
+  readonly versions: readonly { readonly subject: string; readonly version: number }[];
 }
 
 /** A sentence that says why a body which claims an encoding could not be decoded. */

@@ -10,13 +10,17 @@ const DATA_BYTES_MAX = 16 * 2 ** 20;
 /** Ends the writing at a limit. The message completes "it has …". */
 class LimitReached extends Error {}
 
+/** `exact` is the standard form, with what else it takes to encode the same value again. */
+type Form = 'plain' | 'standard' | 'exact';
+
 /** Writes the JSON of a decoded body piece by piece, so that a limit stops the work and leaves the beginning. */
 export class JsonWriter {
   /** See `DecodedStep.recordType`. */
   recordType: string | undefined;
   readonly #bytesMax: number;
-  readonly #isStandard: boolean;
-  #hasTwoForms = false;
+  readonly #form: Form;
+  #hasStandardForm = false;
+  #hasExactForm = false;
   #dataBytes = 0;
   #text = '';
   #bytes = 0;
@@ -24,23 +28,28 @@ export class JsonWriter {
   #depth = 0;
   #needsComma = false;
 
-  private constructor(bytesMax: number, isStandard: boolean) {
-    this.#isStandard = isStandard;
+  private constructor(bytesMax: number, form: Form) {
+    this.#form = form;
     this.#bytesMax = bytesMax;
   }
 
   /** Runs `write` until it ends or reaches a limit. Its own errors are passed on. */
   static step(encoding: string, bytesMax: number, write: (json: JsonWriter) => void): DecodedStep {
-    const json = new JsonWriter(bytesMax, false);
+    const json = new JsonWriter(bytesMax, 'plain');
     const step = json.#run(encoding, write);
-    const standard = (): DecodedStep | DecodingProblem => {
+    if (!json.#hasExactForm) return step;
+    const inForm = (form: Form) => (): DecodedStep | DecodingProblem => {
       try {
-        return new JsonWriter(bytesMax, true).#run(encoding, write);
+        return new JsonWriter(bytesMax, form).#run(encoding, write);
       } catch (error) {
         return { problem: `The data has no standard JSON: ${(error as Error).message}.` };
       }
     };
-    return json.#hasTwoForms ? { ...step, standard } : step;
+    return {
+      ...step,
+      exact: inForm('exact'),
+      ...(json.#hasStandardForm && { standard: inForm('standard') }),
+    };
   }
 
   #run(encoding: string, write: (json: JsonWriter) => void): DecodedStep {
@@ -58,8 +67,14 @@ export class JsonWriter {
 
   /** Call it at a value whose standard JSON is not the default form. It says which one to write. */
   choosesStandard(): boolean {
-    this.#hasTwoForms = true;
-    return this.#isStandard;
+    this.#hasStandardForm = this.#hasExactForm = true;
+    return this.#form !== 'plain';
+  }
+
+  /** Call it at a value that its default form does not identify. It says whether to write the form that does. */
+  choosesExact(): boolean {
+    this.#hasExactForm = true;
+    return this.#form === 'exact';
   }
 
   /** Counts data before it is read or copied. */

@@ -4,6 +4,22 @@ import type { AvroNode } from './avro-node.ts';
 import { decodeString } from './decode-string.ts';
 import { SchemaError } from './schema-error.ts';
 
+const OBJECT = 1;
+const TEXT = 2;
+const NUMBER = 4;
+const JSON_TYPES: Readonly<Record<string, number>> = {
+  record: OBJECT,
+  map: OBJECT,
+  string: TEXT,
+  enum: TEXT,
+  bytes: TEXT,
+  fixed: TEXT,
+  int: NUMBER,
+  long: NUMBER,
+  float: NUMBER,
+  double: NUMBER,
+};
+
 /** The JSON for a value of a logical type, or undefined if the value is to be written as its underlying type. */
 type LogicalJson = (type: AvroNode, value: bigint | Buffer) => string | undefined;
 
@@ -15,6 +31,23 @@ export function writeAvroJson(
   logicalJson?: LogicalJson,
 ): void {
   new Reader(data, json, logicalJson).all(type);
+}
+
+function isOneOfRecords({ types }: AvroNode, branch: AvroNode): boolean {
+  return branch.typeName === 'record' && types.some((one) => one !== branch && one.typeName === 'record');
+}
+
+/** Whether the JSON of a branch's value may also fit another branch. */
+function isAmbiguous({ types }: AvroNode, branch: AvroNode): boolean {
+  const own = jsonTypesOf(branch);
+  return own !== 0 && types.some((one) => one !== branch && (jsonTypesOf(one) & own) !== 0);
+}
+
+/** Bits for the JSON types that several branches of one union can have. */
+function jsonTypesOf({ typeName, logicalType }: AvroNode): number {
+  const bits = JSON_TYPES[typeName] ?? 0;
+  // Times and decimals are encoded from a text or a number.
+  return logicalType === undefined || typeName === 'string' || bits === OBJECT ? bits : TEXT | NUMBER;
 }
 
 class Reader {
@@ -34,7 +67,7 @@ class Reader {
     this.#json.countData(this.#data.length);
     const type = root.typeName === 'union' ? this.#chosen(root.types) : root;
     this.#json.recordType = type.name;
-    this.#write(type);
+    this.#writeBranch(root, type, type !== root && isAmbiguous(root, type) && this.#json.choosesExact());
     if (this.#at < this.#data.length) throw new SchemaError('the data continues after the end of the value');
   }
 
@@ -48,14 +81,19 @@ class Reader {
   }
 
   /** Two records may have the same fields, so Avro's own JSON names the branch. */
-  #writeUnion({ types }: AvroNode): void {
+  #writeUnion(union: AvroNode): void {
     const json = this.#json;
-    const branch = this.#chosen(types);
-    const isAmbiguous =
-      branch.typeName === 'record' && types.some((one) => one !== branch && one.typeName === 'record');
-    if (isAmbiguous && json.choosesStandard())
-      json.object(() => {
-        json.key(branch.name ?? '');
+    const branch = this.#chosen(union.types);
+    const isNamed = isOneOfRecords(union, branch)
+      ? json.choosesStandard()
+      : isAmbiguous(union, branch) && json.choosesExact();
+    this.#writeBranch(union, branch, isNamed);
+  }
+
+  #writeBranch({ branches }: AvroNode, branch: AvroNode, isNamed: boolean): void {
+    if (isNamed)
+      this.#json.object(() => {
+        this.#json.key(branch.name ?? branches.entries().find(([, one]) => one === branch)?.[0] ?? '');
         this.#write(branch);
       });
     else this.#write(branch);

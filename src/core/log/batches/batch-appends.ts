@@ -48,12 +48,14 @@ function confirmDuplicate(core: CoreContext, log: BatchLog, original: RecentBatc
 
 function countTransaction(
   events: CoreContext['events'],
-  { batches: { openRecords } }: BatchLog,
+  { batches }: BatchLog,
   { kind, producerId, count }: NewBatch,
 ): void {
+  const { openRecords } = batches;
   const before = openRecords.get(producerId) ?? 0;
   if (kind === 'transactional') openRecords.set(producerId, before + count);
   else openRecords.delete(producerId);
+  if (kind === 'commit') batches.committedRecords += before;
   if (kind === 'abort') events.countDrops('aborted', before);
 }
 
@@ -89,7 +91,8 @@ function write(
       }
       log.committed = sequence;
       batches.commit(end);
-      if (batch.kind !== 'records') countTransaction(events, log, batch);
+      if (batch.kind === 'records') batches.committedRecords += batch.count;
+      else countTransaction(events, log, batch);
       host.appended(log);
       for (const subscription of log.subscriptions) subscription.wake();
       resolve(outcome());

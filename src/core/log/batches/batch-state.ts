@@ -44,6 +44,8 @@ export class BatchState {
   readonly waiters = new Set<() => void>();
   /** The records that each open transaction has stored through this leader, by producer. An abort counts them as dropped. */
   readonly openRecords = new Map<number, number>();
+  /** The records that have been committed through this leader. Unlike offsets, it leaves out markers and aborted records. */
+  committedRecords = 0;
   /** By name. Most logs have none. */
   windows: Map<string, Window> | undefined;
   /** In the order of their markers. */
@@ -74,6 +76,7 @@ export class BatchState {
   /** Gives an offset to the single message that is the index's newest event. */
   addMessage(storedAt: number): void {
     this.#index.setOffsets(this.#index.end - 1, ++this.next, storedAt);
+    this.committedRecords++;
   }
 
   /** Gives the offsets from `offset` on to the batch that is the index's newest event. */

@@ -98,6 +98,9 @@ export const LogStats = object({
   firstSequence: integer(),
   lastSequence: integer(),
   events: integer(),
+  committedRecords: v.optional(
+    integer('Of a partition: a counter of committed records, for rates. It starts again with each leader.'),
+  ),
   bytes: integer(),
   subscriptions: integer('Current readers.'),
 });

@@ -24,6 +24,24 @@ export const DecodedBody = object(
     guessed: v.optional(boolean('Nothing but the bytes says that the body has the last encoding.')),
     attributes: v.optional(map(text(), 'The attributes that an envelope holds.')),
     key: v.optional(DecodedKey),
+    recordType: v.optional(text("In a whole message: the full name of the body's type in its schema.")),
+    schema: v.optional(
+      object(
+        {
+          id: text('Its number or GUID.'),
+          versions: list(
+            object({ subject: text(), version: integer() }),
+            'The first few versions that have it. Empty with an external registry.',
+          ),
+        },
+        "In a whole message: the registry's schema with which the body was decoded.",
+      ),
+    ),
+    exactBody: v.optional(
+      text(
+        'In a whole message whose `body` may be encoded as another value: JSON that names the branches of unions and the types of `Any` fields.',
+      ),
+    ),
     notes: list(text(), 'Sentences that say what was cut, guessed or could not be decoded.'),
   },
   'A body and a key in a form that people can read. It is absent if neither needs decoding.',

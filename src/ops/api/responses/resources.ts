@@ -66,7 +66,11 @@ export const ResourceStats = object(
       ),
     ),
     deadLetters: v.optional(integer('Of a queue with built-in dead-letter queues: the messages in them.')),
-    events: v.optional(integer('The events that a log keeps.')),
+    events: v.optional(
+      integer(
+        'The events that a log keeps. For a topic with partitions it counts offsets, so also transaction markers and aborted or compacted records.',
+      ),
+    ),
     bytes: v.optional(integer()),
     partitions: v.optional(integer('Of a topic that has partitions. Its other figures are sums over them.')),
     lag: v.optional(

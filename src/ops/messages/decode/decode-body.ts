@@ -24,10 +24,10 @@ export const DECODING_LIMITS = {
 } as const;
 
 /** A message after one more encoding has been removed. */
-export interface DecodedLayer extends EncodedBody {
+export interface DecodedLayer
+  extends EncodedBody, Pick<DecodedStep, 'standard' | 'exact' | 'schema' | 'recordType'> {
   /** The encoding that was removed, such as `gzip`. */
   readonly encoding: string;
-  readonly standard?: DecodedStep['standard'];
 }
 
 /** What decoding reads of a message. */
@@ -97,7 +97,8 @@ export function* decodeBody(
       body: cutReason === undefined ? step.body : withoutCutCharacter(step.body),
       attributes,
     };
-    layers.push({ ...current, encoding, standard: step.standard });
+    const { standard, exact, schema, recordType } = step;
+    layers.push({ ...current, encoding, standard, exact, schema, recordType });
     [isCut, isGuess] = [cutReason !== undefined, step.isGuess === true];
     if (isGuess) notes.push(GUESS_NOTE);
     if (cutReason !== undefined) notes.push(cutReason);

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 import type { BodyDecoder } from '../../../connectors/kit/decoding/body-decoder.ts';
 import type { Json } from '../../api/responses/json.ts';
-import { decodeBody, DECODING_LIMITS, type EncodedMessage } from './decode-body.ts';
+import { decodeBody, DECODING_LIMITS, type DecodedLayer, type EncodedMessage } from './decode-body.ts';
 import { runWaiting, type WaitingSteps } from './waiting-steps.ts';
 
 /** A body in a list is cut to this size. */
@@ -55,6 +55,25 @@ export function* decodedJson(
     attributes: added.length === 0 ? undefined : Object.fromEntries(added),
     key,
     notes,
+    ...(shownBytesMax > LISTED_BODY_BYTES_MAX && schemaJson(layers, shownBytesMax)),
+  };
+}
+
+/** What a schema says about a body. Lists leave it out, because it may decode the body a second time. */
+function schemaJson(
+  layers: readonly DecodedLayer[],
+  shownBytesMax: number,
+): Pick<DecodedJson, 'recordType' | 'schema' | 'exactBody'> {
+  const exact = layers.at(-1)?.exact?.();
+  const isWhole =
+    exact !== undefined &&
+    !('problem' in exact) &&
+    exact.cutReason === undefined &&
+    exact.body.length <= shownBytesMax;
+  return {
+    recordType: layers.at(-1)?.recordType,
+    schema: layers.findLast(({ schema }) => schema !== undefined)?.schema?.(),
+    exactBody: isWhole ? exact.body.toString() : undefined,
   };
 }
 

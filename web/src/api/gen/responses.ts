@@ -432,6 +432,15 @@ export type DeclarationStep = {
   /** Nothing but the bytes says that the body has the last encoding. */ readonly guessed?: boolean;
   /** The attributes that an envelope holds. */ readonly attributes?: Readonly<Record<string, string>>;
   readonly key?: DecodedKey;
+  /** In a whole message: the full name of the body's type in its schema. */ readonly recordType?: string;
+  /** In a whole message: the registry's schema with which the body was decoded. */ readonly schema?: {
+    /** Its number or GUID. */ readonly id: string;
+    /** The first few versions that have it. Empty with an external registry. */ readonly versions: ReadonlyArray<{
+      readonly subject: string;
+      readonly version: number;
+    }>;
+  };
+  /** In a whole message whose `body` may be encoded as another value: JSON that names the branches of unions and the types of `Any` fields. */ readonly exactBody?: string;
   /** Sentences that say what was cut, guessed or could not be decoded. */ readonly notes: ReadonlyArray<string>;
 };
 /** A record's key that was written with a schema. */ export type DecodedKey = {
@@ -594,6 +603,7 @@ export type LogStats = {
   readonly firstSequence: number;
   readonly lastSequence: number;
   readonly events: number;
+  /** Of a partition: a counter of committed records, for rates. It starts again with each leader. */ readonly committedRecords?: number;
   readonly bytes: number;
   /** Current readers. */ readonly subscriptions: number;
 };
@@ -1171,7 +1181,7 @@ export type ResourceSearchPage = {
   readonly acknowledged?: number;
   /** Deliveries that came back by a nack, the end of a lease or a closed connection. Absent if the queue's node cannot say. */ readonly returned?: number;
   /** Of a queue with built-in dead-letter queues: the messages in them. */ readonly deadLetters?: number;
-  /** The events that a log keeps. */ readonly events?: number;
+  /** The events that a log keeps. For a topic with partitions it counts offsets, so also transaction markers and aborted or compacted records. */ readonly events?: number;
   readonly bytes?: number;
   /** Of a topic that has partitions. Its other figures are sums over them. */ readonly partitions?: number;
   /** Of a reader: the offsets that it is behind, over the partitions where it has committed. Absent if it is unknown. */ readonly lag?: number;

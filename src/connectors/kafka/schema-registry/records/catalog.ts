@@ -6,7 +6,7 @@ import type { Client } from '../../../../core/access/gatekeeper.ts';
 import type { Broker } from '../../../../core/broker-api.ts';
 import { BrokerError } from '../../../../core/errors.ts';
 import { inSlices } from '../../../../base/slices.ts';
-import type { BodyDecoder } from '../../../kit/decoding/body-decoder.ts';
+import type { BodyDecoder, UsedSchema } from '../../../kit/decoding/body-decoder.ts';
 import type {
   DecodedMessage,
   Decoding,
@@ -41,6 +41,10 @@ const FORBIDDEN: NoCodec = { failure: 'invalid', reason: 'is in no subject that 
 /** JSON is encoded in one step. */
 const JSON_BYTES_MAX = 2 ** 20;
 const JSON_LIMITS = { valuesMax: 20_000, containersMax: 20_000 } as const;
+
+/** Of the versions that have a message's schema. */
+const VERSIONS_EXAMINED_MAX = 1_000;
+const VERSIONS_NAMED_MAX = 5;
 
 interface ChosenSchema {
   readonly choice: SchemaChoice;
@@ -146,7 +150,24 @@ class RegistryCatalog implements SchemaCatalog {
       };
       return found instanceof Promise ? found.then(guard) : guard(found);
     };
-    return new RecordDecoder(codecOf, this.externalUrl !== undefined);
+    return new RecordDecoder(codecOf, (id) => this.#versionsOf(client, id), this.externalUrl !== undefined);
+  }
+
+  /** An external registry is not asked, because showing a message must not wait for it again. */
+  #versionsOf(client: Authority, id: SchemaId): UsedSchema['versions'] {
+    if (this.externalUrl !== undefined) return [];
+    const ids = typeof id === 'number' ? [id] : this.#own.schemasWithGuid(id).map((schema) => schema.id);
+    return ids
+      .values()
+      .flatMap((one) => this.#own.versionsWithId(one))
+      .take(VERSIONS_EXAMINED_MAX)
+      .filter(
+        ({ subject, deleted }) =>
+          deleted !== true && (!isIdentified(client) || this.#seesSubject(client, subject)),
+      )
+      .take(VERSIONS_NAMED_MAX)
+      .map(({ subject, version }) => ({ subject, version }))
+      .toArray();
   }
 
   /** An external registry's other contexts may describe another cluster, so their subjects do not belong to this one's topics. */

@@ -155,6 +155,29 @@ describe('Avro', () => {
     expect(() => encode(json)).toThrow(problem);
   });
 
+  it.each([
+    [
+      [record('Card', { ref: 'string' }), record('Refund', { ref: 'string' })],
+      '02 02 61',
+      '{"Refund":{"ref":"a"}}',
+    ],
+    [
+      record('R', { one: ['string', { type: 'enum', name: 'E', symbols: ['A'] }] }),
+      '02 00',
+      '{"one":{"E":"A"}}',
+    ],
+    [record('R', { one: ['null', 'int', 'long'] }), '04 02', '{"one":{"long":1}}'],
+    [record('R', { one: ['string', 'bytes'] }), '02 02 61', '{"one":{"bytes":"YQ=="}}'],
+    [record('R', { one: [logical('int', 'date'), 'long'] }), '02 02', '{"one":{"long":1}}'],
+    [record('R', { one: ['null', 'string', 'long'] }), '04 02', undefined],
+  ])('has an exact form for a value that several branches can have (%#)', async (schema, data, expected) => {
+    const { step, encode } = await codecOf('AVRO', schema);
+    const { body, exact } = step(hex(data));
+    const json = (exact?.() as DecodedStep | undefined)?.body.toString();
+    expect(json).toBe(expected);
+    expect(encode(json ?? body.toString())).toEqual(hex(data));
+  });
+
   it('stops at its limits for endless arrays, deep data and unions that multiply the work', async () => {
     const nulls = await codecOf('AVRO', { type: 'array', items: 'null' });
     expect(nulls.step(hex('feffffffffffffff7f')).cutReason).toContain('more than 50000 values');

@@ -2,6 +2,7 @@ import {
   type BodyDecoder,
   type DecoderResult,
   type EncodedBody,
+  type UsedSchema,
 } from '../../../kit/decoding/body-decoder.ts';
 import { problemOf } from '../../../kit/schemas/schema-error.ts';
 import { JSON_ENCODING, looksLikeJson, type Codec } from './codec.ts';
@@ -16,6 +17,8 @@ export const LONG_BYTES = 8;
 /** Never rejects. */
 export type FindCodec = (id: SchemaId) => Codec | NoCodec | Promise<Codec | NoCodec>;
 
+type FindVersions = (id: SchemaId) => UsedSchema['versions'];
+
 /** Decodes the keys and values that name a schema, wherever their message has gone. */
 export class RecordDecoder {
   readonly bodyDecoder: BodyDecoder = Object.assign(
@@ -23,10 +26,12 @@ export class RecordDecoder {
     { decodeKey: (content: EncodedBody, bytesMax: number) => this.decode('key', content, bytesMax) },
   );
   readonly #codecOf: FindCodec;
+  readonly #versionsOf: FindVersions;
   readonly #isExternal: boolean;
 
-  constructor(codecOf: FindCodec, isExternal: boolean) {
+  constructor(codecOf: FindCodec, versionsOf: FindVersions, isExternal: boolean) {
     this.#codecOf = codecOf;
+    this.#versionsOf = versionsOf;
     this.#isExternal = isExternal;
   }
 
@@ -44,7 +49,10 @@ export class RecordDecoder {
         'failure' in codec ? this.#withoutCodec(part, data, codec) : decodeWith(codec, part, data, bytesMax);
       const isFailure = result !== undefined && 'problem' in result;
       const isDown = 'failure' in codec && codec.failure === 'unavailable';
-      return mayBeLong && isFailure && !isDown ? undefined : result;
+      if (mayBeLong && isFailure && !isDown) return undefined;
+      if (result === undefined || isFailure || 'failure' in codec) return result;
+      const { id } = data;
+      return { ...result, schema: () => ({ id: String(id), versions: this.#versionsOf(id) }) };
     };
     const codec = this.#codecOf(frame.id);
     if (!(codec instanceof Promise)) return finish(codec, frame);
