@@ -44,7 +44,7 @@ export const HEAVY = files([
   'process/leftovers/leftovers',
   'process/private/exec',
   'process/package/{manual-examples,testing-entry}',
-  'system/browser/{conformance,console-messages,console-monitoring,console-resources,mqtt,partitions,problems,read-and-send,schemas,service-bus,stories,trace-search,users}',
+  'system/browser/{conformance,console-messages,console-monitoring,console-resources,map,mqtt,partitions,problems,read-and-send,schemas,service-bus,stories,switches,trace-search,users}',
   'system/other-languages/amqp/migration/{comparison,following,migration,obstacles}',
   'system/other-languages/amqp/{going-back,management-lists,metrics,rabbitmq,rabbitmqadmin,shovels}',
   'system/other-languages/amqp10/clients',

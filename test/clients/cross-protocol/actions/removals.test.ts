@@ -7,7 +7,8 @@ import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
 import type { Client, Consumer, Delivery, Protocol } from '../../../support/uniform-clients/client.ts';
 import { useHook } from './hook.ts';
 import { checked, wordsOf, type Report } from './reports.ts';
-import { SCENES, type Scene, type Stage } from './scenes.ts';
+import { SCENES } from './scenes/index.ts';
+import type { Scene, Stage } from './scenes/stage.ts';
 
 const SENT = 3;
 const WAIT_MS = 1_000;

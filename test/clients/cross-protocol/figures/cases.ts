@@ -296,7 +296,7 @@ const KAFKA: Record<string, Case> = {
     resources: { 'kafka-topic': stored(10, TOPIC) },
     front: { logRate: rate(10) },
   },
-  // As in Kafka, the commit's marker takes an offset.
+  // As in Kafka, the commit's marker takes an offset. The rates count only records.
   'a transaction': {
     setUp: creating(kafka),
     async act(stage) {
@@ -304,8 +304,8 @@ const KAFKA: Record<string, Case> = {
       await transaction.send(stage.name, bodies(10));
       await transaction.commit();
     },
-    resources: { 'kafka-topic': stored(11, { partitions: 1, subscriptions: 0 }) },
-    front: { logRate: rate(11) },
+    resources: { 'kafka-topic': stored(11, { partitions: 1, subscriptions: 0, inRate: rate(10) }) },
+    front: { logRate: rate(10) },
   },
   'a consumer group': {
     setUp: creating(kafka),
