@@ -12,6 +12,7 @@ export const SHORT_RUN = [
     'actions/removals',
     'admin/delete-if-empty',
     'any-to-any',
+    'pauses',
     'problems/timer',
     'resources',
     'resources-amqp',
