@@ -74,7 +74,12 @@ export async function survey(live: Target, files: readonly DeclarationFile[]): P
         needs.size > 0 && needs.has(`${kind.split('-').at(-1) ?? ''} ${String(definition['name'])}`);
       const add = (declaration: Declaration): void => {
         try {
-          const item = itemOf(live, kinds, file.name, declaration, isOnlyNeeded(declaration));
+          const item = itemOf(
+            live,
+            kinds,
+            { file: file.name, isOnlyNeeded: isOnlyNeeded(declaration) },
+            declaration,
+          );
           (byRank[kinds.get(item.kind).rank] ??= []).push(item);
           if (item.id !== undefined)
             wanted.getOrInsert(keyOf({ kind: item.kind, id: item.id }), []).push(file.name);
@@ -132,9 +137,8 @@ function declaresAny({ lists }: DeclarationFile, keys: readonly string[]): boole
 function itemOf(
   { broker }: Target,
   kinds: Kinds,
-  file: string,
+  { file, isOnlyNeeded }: { readonly file: string; readonly isOnlyNeeded: boolean },
   declaration: Declaration,
-  isOnlyNeeded: boolean,
 ): Item {
   const { kind, definition } = declaration;
   const isImplied = isOnlyNeeded || declaration.isImplied === true;

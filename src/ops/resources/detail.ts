@@ -19,9 +19,10 @@ const RELATED_MAX = 1_000;
 
 type Related = Json<'ResourceDetail'>['related'][number];
 
-function pauseActions({ parts }: ResourceView, resource: Resource): readonly ('pause' | 'resume')[] {
-  if (!canBePaused(resource)) return [];
-  return [pausedAtOf(parts.broker, resource) === undefined ? 'pause' : 'resume'];
+function actionsOf(view: ResourceView, resource: Resource): Json<'ResourceDetail'>['actions'] {
+  const ofKind = view.actionsOf(resource.kind, resource.role).filter((action) => action !== 'create');
+  if (!canBePaused(resource)) return ofKind;
+  return [...ofKind, pausedAtOf(view.parts.broker, resource) === undefined ? 'pause' : 'resume'];
 }
 
 /** A resource with the links in both directions, its consumers and its problems. */
@@ -66,10 +67,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
     ...view.summaryOf(resource),
     subscriptions:
       resource.subscriptionCount?.() ?? (subscriberKinds.length > 0 ? counts.subscriptions : undefined),
-    actions: [
-      ...view.actionsOf(kind, role).filter((action) => action !== 'create'),
-      ...pauseActions(view, resource),
-    ],
+    actions: actionsOf(view, resource),
     related: [...outgoing, ...incoming].slice(0, RELATED_MAX),
     relatedTotal: outgoing.length + counts.incoming,
     ...(resource.partitions !== undefined && (await partitionDetails(view, resource, readers))),

@@ -273,7 +273,9 @@ it('holds back the pushes of Pub/Sub and of SNS', async () => {
       response.end();
     });
   }).listen(0, '127.0.0.1');
-  onTestFinished(() => void endpoint.close().closeAllConnections());
+  onTestFinished(() => {
+    endpoint.close().closeAllConnections();
+  });
   await once(endpoint, 'listening');
   const url = `http://127.0.0.1:${(endpoint.address() as AddressInfo).port}`;
   const topic = await api().create('pubsub-topic', { name: 'projects/p/topics/pushed' });

@@ -45,9 +45,11 @@ describe.skipIf(found === undefined)('an incident in the console', () => {
     await press('Select all');
     await page().locator('tbody').getByRole('checkbox').first().uncheck();
     await press('Redrive');
+    await see('119 messages would be skipped', dialog());
     await field('Target queue').fill('sqs.spare');
+    expect(await dialog().innerText()).not.toContain('would be skipped');
     await field('Messages per second').fill('1000');
-    await see(/119 messages/, dialog());
+    await see(/This redrives 119 messages/, dialog());
     await confirm('Redrive');
     expect(await bodies('sqs.many')).toEqual(['m0']);
     expect(stats('sqs.spare')?.ready).toBe(119);

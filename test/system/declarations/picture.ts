@@ -123,7 +123,7 @@ async function kafkaListings({ running }: Site): Promise<Picture> {
       ...(Object.fromEntries(await Promise.all(subjects)) as Picture),
     };
   } finally {
-    wire.close();
+    await wire.close();
   }
 }
 

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ActionStatement } from '../api/gen/responses.ts';
 import { count, plural } from '../lib/format.ts';
-import { useDebounced, useTask } from '../lib/use-task.ts';
+import { useTask } from '../lib/use-task.ts';
 import { NameField } from '../resources/form-fields.tsx';
 import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
 import { Labelled } from '../ui/inputs.tsx';
@@ -114,7 +114,6 @@ function ChangeDialog(props: Props & { readonly route: Route; readonly close: ()
   const [to, setTo] = useState('');
   const [rate, setRate] = useState('');
   const [done, setDone] = useState<number>();
-  const target = useDebounced(to);
   const change = (options: { readonly to: string; readonly rate: string }) => ({
     scope,
     selection,
@@ -139,8 +138,8 @@ function ChangeDialog(props: Props & { readonly route: Route; readonly close: ()
       title={`${verb} ${describe(props)}?`}
       button={verb}
       isDangerous={route !== 'redrive'}
-      dryRun={(signal) => rehearseChange(change({ to: target, rate: '' }), signal)}
-      dryRunKey={target}
+      dryRun={(signal) => rehearseChange(change({ to, rate: '' }), signal)}
+      dryRunKey={to}
       act={act}
       close={cancel}
     >

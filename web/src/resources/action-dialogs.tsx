@@ -4,7 +4,6 @@ import type { ActionReport, ActionStatement, MoveResult, PauseReport } from '../
 import type { Resource } from '../api/types.ts';
 import { nameOf, plural } from '../lib/format.ts';
 import { linkTo } from '../lib/route.ts';
-import { useDebounced } from '../lib/use-task.ts';
 import { RateField } from '../messages/selection-bar.tsx';
 import { ConfirmDialog } from '../ui/confirm-dialog.tsx';
 import { dryRun, reported } from './actions.ts';
@@ -93,11 +92,10 @@ export function MoveDialog({ resource, close }: Props) {
   const [to, setTo] = useState('');
   const [rate, setRate] = useState('');
   const [moved, setMoved] = useState(0);
-  const target = useDebounced(to);
   const path = queuePath(resource.channel ?? '');
   const rehearse = async (signal: AbortSignal): Promise<ActionStatement> => {
-    if (target === '') return NO_TARGET;
-    const body = { to: target, dryRun: true };
+    if (to === '') return NO_TARGET;
+    const body = { to, dryRun: true };
     return (await api<{ report: ActionStatement }>(`${path}/move`, { body, signal })).report;
   };
   const move = async (signal: AbortSignal): Promise<ActionStatement> => {
@@ -120,7 +118,7 @@ export function MoveDialog({ resource, close }: Props) {
       button="Move"
       isDangerous={false}
       dryRun={rehearse}
-      dryRunKey={target}
+      dryRunKey={to}
       act={move}
       close={close}
     >

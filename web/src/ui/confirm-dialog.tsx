@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { ActionStatement } from '../api/gen/responses.ts';
+import { useDebounced } from '../lib/use-task.ts';
 import { FormDialog } from './dialog.tsx';
 import { Failure, Loading, notify } from './states.tsx';
 
@@ -35,7 +36,7 @@ interface Props {
   readonly isDangerous: boolean;
   /** Asks the broker what the action would do. The button is disabled until it has answered. */
   readonly dryRun: (signal: AbortSignal) => Promise<ActionStatement>;
-  /** The dry run is repeated when this changes, for example with a target that the user chooses. */
+  /** The dry run is repeated when this changes, for example with a target that the user types. The old answer goes at once. */
   readonly dryRunKey?: string;
   /** Its answer is shown as a notice. */
   readonly act: (signal: AbortSignal) => Promise<ActionStatement>;
@@ -48,8 +49,10 @@ interface Props {
 export function ConfirmDialog({ dryRun, dryRunKey, act, children, ...dialog }: Props) {
   const [attempt, setAttempt] = useState(0);
   const request = `${attempt} ${dryRunKey ?? ''}`;
+  const isTyping = useDebounced(dryRunKey) !== dryRunKey;
   const [last, setLast] = useState<{ request: string; statement?: ActionStatement; error?: unknown }>();
   useEffect(() => {
+    if (isTyping) return undefined;
     const stop = new AbortController();
     void dryRun(stop.signal)
       .then(
@@ -58,7 +61,7 @@ export function ConfirmDialog({ dryRun, dryRunKey, act, children, ...dialog }: P
       )
       .then((result) => stop.signal.aborted || setLast({ request, ...result }));
     return () => stop.abort();
-  }, [request]);
+  }, [request, isTyping]);
   const answer = last?.request === request ? last : undefined;
   const submit = async (signal: AbortSignal): Promise<void> => notifyOf(await act(signal));
   return (

@@ -88,29 +88,7 @@ export function resourceRoutes(
   const run = async (request: FastifyRequest, what: ResourceRequest): Promise<unknown> =>
     admin?.service.run(callerOf(clients, request), what);
 
-  app.get<{ Querystring: Record<string, unknown> }>('/api/v1/resources', async (request) => {
-    const { query } = request;
-    if (
-      admin !== undefined &&
-      (SEARCH_PARAMETERS.some((name) => name in query) || query['kind'] === 'alias')
-    ) {
-      const search = readBody(searchQuery, query);
-      const protocol = search.protocol?.flatMap((word) => source?.protocols.select(word)?.protocols ?? word);
-      return run(request, { do: 'list', query: { ...search, protocol } });
-    }
-    const page = readBody(cursorQuery, query);
-    const client = clients.clientOf(request);
-    const { manager } = await Resources.open(source, client);
-    const complete = await manager.withReaders(({ kind }) => ((page.kind ?? kind) === kind ? {} : undefined));
-    const { resources, next } = complete.list(client, page);
-    return {
-      resources: resources.map((resource) => {
-        const { kind, id, type, name, channel } = resource;
-        return { kind, id, type, name, ...(showsChannel(resource) && { channel }), ...resource.describe() };
-      }),
-      next,
-    } satisfies Json<'ResourceCursorPage'>;
-  });
+  listRoute(app, clients, source, admin);
   if (admin === undefined) return;
   migrationRoute(app, clients, admin);
   dryRunRoute(app, clients, source, admin.service);
@@ -160,6 +138,37 @@ export function resourceRoutes(
   app.get('/api/v1/problems', async (request) => {
     const query = { ...readBody(problemsQuery, request.query), onlyProblems: true } as const;
     return problemListOf((await run(request, { do: 'topology', query })) as Json<'Topology'>);
+  });
+}
+
+function listRoute(
+  app: Routes,
+  clients: ApiClients,
+  source: ResourceSource | undefined,
+  admin: ResourceAdmin | undefined,
+): void {
+  app.get<{ Querystring: Record<string, unknown> }>('/api/v1/resources', async (request) => {
+    const { query } = request;
+    if (
+      admin !== undefined &&
+      (SEARCH_PARAMETERS.some((name) => name in query) || query['kind'] === 'alias')
+    ) {
+      const search = readBody(searchQuery, query);
+      const protocol = search.protocol?.flatMap((word) => source?.protocols.select(word)?.protocols ?? word);
+      return admin.service.run(callerOf(clients, request), { do: 'list', query: { ...search, protocol } });
+    }
+    const page = readBody(cursorQuery, query);
+    const client = clients.clientOf(request);
+    const { manager } = await Resources.open(source, client);
+    const complete = await manager.withReaders(({ kind }) => ((page.kind ?? kind) === kind ? {} : undefined));
+    const { resources, next } = complete.list(client, page);
+    return {
+      resources: resources.map((resource) => {
+        const { kind, id, type, name, channel } = resource;
+        return { kind, id, type, name, ...(showsChannel(resource) && { channel }), ...resource.describe() };
+      }),
+      next,
+    } satisfies Json<'ResourceCursorPage'>;
   });
 }
 
