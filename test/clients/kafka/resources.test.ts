@@ -325,6 +325,8 @@ describe('a consumer group as a resource', () => {
       code: 0,
     });
     expect(await committed('movers')).toEqual([0, 0, 1]);
+    await cli(server(), 'resources reset-offsets kafka-group movers --shift +1');
+    expect(await committed('movers')).toEqual([1, 1, 2]);
     const steps: [object, number[]][] = [
       [{ to: 'latest' }, [4, 4, 4]],
       [{ time: 1005 }, [2, 2, 1]],

@@ -73,6 +73,9 @@ describe.skipIf(found === undefined)('topics with partitions and their groups in
     await page.getByRole('link', { name: 'orders-readers' }).click();
     await column('Offsets', 'Lag').toEqual(['0', '2']);
     await press('Reset offsets');
+    await page.getByLabel('Move to').selectOption('shift');
+    await page.getByLabel('Shift', { exact: true }).fill('+1');
+    await column('New offsets', 'After').toEqual(['0', '1']);
     await page.getByLabel('Move to').selectOption('latest');
     await column('New offsets', 'After').toEqual(['0', '2']);
     await expectAccessible();

@@ -31,6 +31,6 @@ describe.skipIf(found === undefined)('the console', PATIENCE, () => {
 
   it('says that strict mode is on beside what it has accepted', async () => {
     const { page } = await open('#/strict', { strict: { enable: true } });
-    await page.getByText('Strict mode is on. This node still accepts').waitFor();
+    await page.getByText('Strict mode is on. This page lists').waitFor();
   });
 });

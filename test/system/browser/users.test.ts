@@ -43,7 +43,12 @@ it.skipIf(found === undefined)(
     const fill = (label: string, text: string) => page.getByLabel(label, { exact: true }).fill(text);
     const see = (text: string) => page.getByText(text).first().waitFor();
 
+    await page.addInitScript(`new MutationObserver(() => {
+      if (document.body?.innerText.includes('requires a token')) globalThis.hasAskedForToken = true;
+    }).observe(document, { childList: true, subtree: true })`);
     await page.goto(`${urlOf(running, 'api')}/#/users`);
+    await fill('User', 'root');
+    expect(await page.evaluate('globalThis.hasAskedForToken')).toBeUndefined();
     for (const [password, answer] of [
       ['wrong', 'This login is invalid'],
       ['root-secret', 'Declared in the configuration'],

@@ -11,7 +11,7 @@ type Hit = StrictReport['hits'][number];
 const EVERY_MS = 5_000;
 
 const ABOUT = {
-  on: 'Strict mode is on. This node still accepts what breaks the rules that --strict leaves out. Name those in STRICT_POINTS to refuse it.',
+  on: 'Strict mode is on. This page lists what the node accepted under the rules that --strict leaves out. To enforce such a rule, name it in STRICT_POINTS.',
   off: 'What this node accepted, and can refuse with --strict or STRICT_POINTS.',
 };
 

@@ -89,6 +89,11 @@ export function printKinds(
   ]);
 }
 
+function nameWithVhost({ name, definition }: v.InferOutput<typeof summary>): string {
+  const vhost = isTable(definition) ? definition['vhost'] : undefined;
+  return typeof vhost === 'string' && vhost !== '/' ? `${name} in ${vhost}` : name;
+}
+
 export function printList(
   terminal: Terminal,
   command: Command,
@@ -96,7 +101,7 @@ export function printList(
 ): void {
   printRows(terminal, command, resources, [
     { heading: 'KIND', value: (row) => row.kind },
-    { heading: 'NAME', value: (row) => row.name },
+    { heading: 'NAME', value: nameWithVhost },
     ...statsColumns((row: (typeof resources)[number]) => row.stats),
     { heading: 'CONSUMERS', value: (row) => row.subscriptions ?? row.stats['consumers'] ?? '' },
     ...Object.entries({

@@ -169,6 +169,19 @@ describe('the map', () => {
     expect(nodes.map(({ name }) => name)).toEqual(['first', 'second', 'red']);
   });
 
+  it('and `resources list` tell bindings and virtual hosts apart', async () => {
+    for (const vhost of ['/', 'us']) await root.api('POST resources/amqp-queue', { name: 'listed', vhost });
+    for (const routingKey of ['a', 'b'])
+      await root.api('POST resources/amqp-binding', {
+        source: 'amq.direct',
+        destination: 'listed',
+        routingKey,
+      });
+    const list = await cli('resources', 'list', 'listed');
+    for (const name of ['amq.direct to listed with a', 'amq.direct to listed with b', 'listed in us'])
+      expect(list).toContain(name);
+  });
+
   it('names virtual hosts, and a deleted exchange as its clients did', async () => {
     for (const vhost of ['/', 'eu'])
       await root.api('POST resources/amqp-exchange', { name: 'shop', vhost, type: 'fanout' });
