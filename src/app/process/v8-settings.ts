@@ -54,7 +54,7 @@ function afterCollection({ detail }: PerformanceEntry & { readonly detail?: { ki
 
 let isServing = false;
 
-/** Call this once the broker serves. From then on the heap grows with the load. */
+/** Call this once the broker serves, or a command has loaded its code and begins a large job. From then on the heap grows with the load. */
 export function growWithUse(environment: Readonly<Record<string, string | undefined>> = {}): void {
   if (isServing) return;
   isServing = true;

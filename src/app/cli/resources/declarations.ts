@@ -4,6 +4,7 @@ import type * as v from 'valibot';
 import { DeclarationRun, type DeclarationResult } from '../../../ops/api/responses/declarations.ts';
 import { encodeLists } from '../../../ops/declarations/encoded-lists.ts';
 import { describeRefusal, type DeclarationFile } from '../../../ops/declarations/types.ts';
+import { growWithUse } from '../../process/v8-settings.ts';
 import { addImportOptions } from '../broker/import-options.ts';
 import { addApi, ApiClient } from '../client/api-client.ts';
 import { commaList } from '../repeated-flags.ts';
@@ -61,7 +62,10 @@ async function readFiles(
   command: Command,
   terminal: Terminal,
 ): Promise<readonly DeclarationFile[]> {
-  return (await import('./declaration-input.ts')).readGivenFiles(paths, command, terminal);
+  const { readGivenFiles } = await import('./declaration-input.ts');
+  // With a young generation that cannot grow, a large file spends a third of its time in collections.
+  growWithUse(terminal.environment);
+  return readGivenFiles(paths, command, terminal);
 }
 
 function needsReplacement({ waiting }: Result): boolean {
