@@ -1,9 +1,10 @@
 import { chromium } from 'playwright-core';
 import { expect, it, onTestFinished } from 'vitest';
 import { INCIDENTS } from '../../clients/cross-protocol/problems/incidents/index.ts';
-import { useScenes } from '../../clients/cross-protocol/problems/scene.ts';
+import { bodies, useScenes } from '../../clients/cross-protocol/problems/scene.ts';
 import { urlOf } from '../../support/broker/server.ts';
 import { DESKTOP } from '../../support/console/console-pages.ts';
+import { sqs } from '../../support/uniform-clients/sqs.ts';
 import { found, PATIENCE } from './console-fixture.ts';
 
 const newScene = useScenes();
@@ -19,6 +20,11 @@ it.skipIf(found === undefined)(
       INCIDENTS['redelivery-loop'].aws,
     ])
       incidents.push(await Object.values(causes).at(-1)(newScene()));
+    const idle = await scene.connect(sqs);
+    for (const name of ['unread-a', 'unread-b', 'unread-c']) {
+      await idle.create(name);
+      await idle.send(name, bodies(1));
+    }
     await scene.steps(4, () => Promise.all(incidents.map((one) => one.meanwhile?.())));
 
     const browser = await chromium.launch({ executablePath: found ?? '', args: ['--no-sandbox'] });
@@ -40,7 +46,15 @@ it.skipIf(found === undefined)(
     const topOf = async (selector: string) => (await page.locator(selector).first().boundingBox())!.y;
     expect(await topOf('.problems')).toBeLessThan(await topOf('.charts'));
 
-    await page.getByRole('link', { name: 'Queues', exact: true }).click();
+    const unread = page.locator('.problems').getByText('Start its consumers');
+    await page.getByRole('button', { name: 'Show 1 more resource' }).click();
+    await expect.poll(() => unread.count(), PATIENCE).toBe(3);
+    await page.locator('.problems').getByRole('link', { name: 'unread-a' }).click();
+    await expect
+      .poll(() => page.locator('dl', { hasText: 'Acknowledged' }).first().textContent(), PATIENCE)
+      .toMatch(/^Sent1.*Delivered0Acknowledged0Returned0$/);
+
+    await page.getByRole('link', { name: 'Queues', exact: true }).first().click();
     const row = page
       .getByRole('row')
       .filter({ has: page.getByRole('img', { name: /'ann' has been blocked/ }) });

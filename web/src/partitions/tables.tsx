@@ -165,7 +165,7 @@ export function GroupTables({ resource }: Props) {
       <TableCard
         title="Members"
         rows={resource.members}
-        ifEmpty="No consumer has joined this group."
+        ifEmpty="This group has no members."
         columns={[
           {
             title: 'Client id',

@@ -104,11 +104,16 @@ class FailingQueue implements QueueJudge<Facts> {
   }
 }
 
+interface FailingConsumer {
+  /** Its own acknowledgements and the queue's, at its first return. */
+  readonly acknowledged: number;
+  readonly ofQueue: number;
+  readonly failures: Failures;
+}
+
 /** Finds the consumer that returns the most and acknowledges nothing, in a queue whose other consumers succeed. */
 class FailingConsumers implements QueueJudge<Facts> {
-  #byHolder:
-    | Map<number, { readonly acknowledged: number; readonly ofQueue: number; readonly failures: Failures }>
-    | undefined;
+  #byHolder: Map<number, FailingConsumer> | undefined;
 
   judge({ now, queue, returns }: QueueMoment): readonly Facts[] {
     for (const [holder, { acknowledged }] of this.#byHolder ?? [])
@@ -117,7 +122,7 @@ class FailingConsumers implements QueueJudge<Facts> {
       consumer: { holder, acknowledged },
       count,
     } of returns.byConsumer) {
-      const known = (this.#byHolder ??= new Map()).get(holder);
+      const known = (this.#byHolder ??= new Map<number, FailingConsumer>()).get(holder);
       if (known !== undefined) known.failures.note(count, now);
       else
         this.#byHolder.set(holder, {

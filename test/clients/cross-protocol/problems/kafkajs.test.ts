@@ -1,5 +1,5 @@
 // KafkaJS with its default settings: it works through one partition's fetch before the next, and commits at the end of each.
-import { Kafka } from 'kafkajs';
+import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { metricsOf } from '../../../support/broker/server.ts';
 import { kafka } from '../../../support/uniform-clients/kafka.ts';
@@ -15,11 +15,11 @@ async function openApplication(partitions: number) {
   const { name } = scene;
   const producer = await scene.connect(kafka);
   await producer.create(name, { partitions });
-  const consumer = new Kafka({ brokers: [`127.0.0.1:${scene.port('kafka')}`], logLevel: 0 }).consumer({
+  const consumer = new Kafka({ brokers: [`127.0.0.1:${scene.port('kafka')}`], logLevel: logLevel.NOTHING }).consumer({
     groupId: name,
   });
   const counts = { allowed: 0, begun: 0, sent: 0, failed: 0 };
-  let gate = Promise.withResolvers<void>();
+  let gate: PromiseWithResolvers<void> = Promise.withResolvers();
   const allow = (count: number): void => {
     counts.allowed += count;
     gate.resolve();
