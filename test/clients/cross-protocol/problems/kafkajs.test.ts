@@ -15,7 +15,10 @@ async function openApplication(partitions: number) {
   const { name } = scene;
   const producer = await scene.connect(kafka);
   await producer.create(name, { partitions });
-  const consumer = new Kafka({ brokers: [`127.0.0.1:${scene.port('kafka')}`], logLevel: logLevel.NOTHING }).consumer({
+  const consumer = new Kafka({
+    brokers: [`127.0.0.1:${scene.port('kafka')}`],
+    logLevel: logLevel.NOTHING,
+  }).consumer({
     groupId: name,
   });
   const counts = { allowed: 0, begun: 0, sent: 0, failed: 0 };

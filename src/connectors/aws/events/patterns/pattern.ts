@@ -36,7 +36,10 @@ export function explain(pattern: EventPattern, event: EventFields): string {
     pattern.repeated.size === 0
       ? pattern.root
       : { conditions: inEffect(pattern, firstCombination(pattern.root)), choices: [] };
-  const { wanted, found } = mismatchOf({ ...pattern, root }, values, true, '');
+  const { wanted, found } = mismatchOf({ ...pattern, root }, values, true, {
+    pathPrefix: '',
+    binaryNames: [],
+  });
   if (wanted !== '') return `${wanted} did not match: the event has ${found}`;
   const paths = pattern.paths.filter((path) => event.at(path).positions.length > 0);
   return `${paths.join(' and ').slice(0, 400)} matched only in different elements of an array`;

@@ -195,8 +195,7 @@ export function mismatchOf(
   filter: FilterPolicy,
   values: readonly (readonly Leaf[] | undefined)[],
   anyKey: boolean,
-  pathPrefix: string,
-  binaryNames: readonly string[] = [],
+  { pathPrefix, binaryNames }: { readonly pathPrefix: string; readonly binaryNames: readonly string[] },
 ): { readonly wanted: string; readonly found: string } {
   const failed = failedConditions(filter.root, values, anyKey, new StepBudget(Infinity)).slice(
     0,

@@ -51,13 +51,10 @@ export class FilterValues {
     if (values === undefined) return 'filter on the body did not match: the message is not a JSON object';
     const binary =
       filter.scope === 'attributes' ? this.#attributes.filter(({ value }) => typeof value !== 'string') : [];
-    const { wanted, found } = mismatchOf(
-      filter,
-      values,
-      this.#hasKeys(filter),
-      `${filter.scope}.`,
-      binary.map(({ name }) => name),
-    );
+    const { wanted, found } = mismatchOf(filter, values, this.#hasKeys(filter), {
+      pathPrefix: `${filter.scope}.`,
+      binaryNames: binary.map(({ name }) => name),
+    });
     return `filter ${wanted} did not match: the message has ${found}`;
   }
 
