@@ -8,7 +8,7 @@ import { acquire } from './pool.ts';
 import { BASELINE, type Measurement } from './report.ts';
 
 /** What Node.js needs. */
-const WARM_UP_SECONDS = 3;
+const WARM_UP_SECONDS = { quick: 3, full: 10 };
 /** A JVM that has run another load only has to compile the code that this load adds. */
 const SECOND_WARM_UP_SHARE = 0.15;
 
@@ -57,7 +57,9 @@ export async function compareServers(
     if (absent !== undefined) throw new Skipped(absent);
     const server = await acquire(contender);
     servers.push(server);
-    const seconds = (contender.warmUpSeconds ?? WARM_UP_SECONDS) * (server.isWarm ? SECOND_WARM_UP_SHARE : 1);
+    const seconds =
+      (contender.warmUpSeconds ?? WARM_UP_SECONDS[options.quick ? 'quick' : 'full']) *
+      (server.isWarm ? SECOND_WARM_UP_SHARE : 1);
     return {
       name: contender.name,
       pid: contender.isCluster === true ? undefined : server.pid,
@@ -85,4 +87,23 @@ export async function compareServers(
   } finally {
     await Promise.all(servers.map((server) => server.stop()));
   }
+}
+
+/** Compares servers that are started for each turn. Only the client is warmed up, which all servers share. */
+export function compareNewServers(
+  comparison: Omit<ServerComparison, 'afterwards'>,
+  options: BenchOptions,
+): Promise<Measurement> {
+  const { id, columns, contenders, clientWarmUpSeconds } = comparison;
+  const sides = contenders.map((contender): Side => ({
+    name: contender.name,
+    warmUpSeconds: clientWarmUpSeconds / contenders.length,
+    async takeTurn() {
+      const absent = contender.absent();
+      if (absent !== undefined) throw new Skipped(absent);
+      const server = await contender.start();
+      return comparison.takeTurn(server, contender).finally(() => server.stop());
+    },
+  }));
+  return compare({ id, columns, sides }, options);
 }

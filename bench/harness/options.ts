@@ -54,9 +54,8 @@ const OTHER_SETUPS = [
   'own-sns',
 ];
 const ALL_PEERS = [...PEERS, ...OTHER_SETUPS];
-const FULL = { seconds: '2', runs: '6', timeLimit: '90' };
-/** Shorter turns follow the drift of the machine more closely, so an interval narrows sooner. */
-const HEADLINE = { ...FULL, seconds: '1' };
+/** A shorter phase would measure how a server gets up to speed after the other servers' turns. */
+const FULL = { seconds: '3', runs: '6', timeLimit: '90' };
 const QUICK = { seconds: '0.7', runs: '3', timeLimit: '1' };
 
 export const HELP = `npm run bench -- [options]
@@ -72,7 +71,7 @@ export const HELP = `npm run bench -- [options]
   --baseline DIR       also measure the build in DIR/dist, with the target of 90 % of its throughput;
                        --baseline . compares Polymq with itself
   --baseline-node FILE run the baseline with this Node.js, in the rows of one server under load
-  --seconds N          length of a timed phase (default ${FULL.seconds}; ${HEADLINE.seconds} with --headline, ${QUICK.seconds} with --quick)
+  --seconds N          length of a timed phase (default ${FULL.seconds}; ${QUICK.seconds} with --quick)
   --runs N             the least number of rounds (default ${FULL.runs}; ${QUICK.runs} with --quick)
   --time-limit N       further rounds follow for up to N seconds, until every ratio's confidence interval is
                        within 10 % (default ${FULL.timeLimit}; ${QUICK.timeLimit} with --quick)
@@ -107,7 +106,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
   });
   if (values.headline && (values.quick || values.only !== '' || values.baseline !== undefined))
     throw new Error('--headline has fixed rows, so it cannot be combined with --quick, --only or --baseline');
-  const defaults = values.headline ? HEADLINE : values.quick ? QUICK : FULL;
+  const defaults = values.quick ? QUICK : FULL;
   return {
     only: list(values.only),
     peers: list(values.peers),

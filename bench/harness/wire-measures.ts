@@ -61,6 +61,8 @@ export interface WireMeasure {
   readonly against: readonly Against[];
   /** The npm package of a real client. */
   readonly library?: string;
+  /** Every turn has a new server, so the rows show its first seconds. */
+  readonly isCold?: true;
   /** Left out of `--quick`. */
   readonly slow?: true;
   /** A send phase also ends after this many messages. */

@@ -4,7 +4,7 @@ import { polymq } from '../server/polymq.ts';
 import { pidsOf, type Contender, type Server } from '../server/server.ts';
 import { withClient, type ClientProcess } from './client-process.ts';
 import type { Column } from './comparison.ts';
-import { compareServers, contendersOf } from './contenders.ts';
+import { compareNewServers, compareServers, contendersOf } from './contenders.ts';
 import { FIGURES, type Figure } from './figures.ts';
 import type { BenchOptions } from './options.ts';
 import { benchModule, PRODUCT_FLAGS } from './paths.ts';
@@ -17,8 +17,10 @@ import type { Against, WireMeasure } from './wire-measures.ts';
 const DRAIN_SECONDS_MAX = { polymq: 20, peer: 6, quickPeer: 2 };
 /** A send phase also ends here, so that backlogs are comparable and fit into the memory of the peers. */
 const MESSAGES_MAX = 200_000;
-/** A library has much more code to compile than a minimal client. */
-const LIBRARY_WARM_UP_SECONDS = { quick: 2, full: 8 };
+/** A new server's phases end with their numbers of messages, which gives every server the same work. */
+const COLD_SECONDS_MAX = 60;
+/** A library has much more code to compile than a minimal client, and its load has several phases, each of which needs ten seconds. */
+const LIBRARY_WARM_UP_SECONDS = { quick: 2, full: 30 };
 
 export function measureWire(wire: WireMeasure, options: BenchOptions): Promise<Measurement> {
   const { id, library, ours = polymq, variant } = wire;
@@ -34,7 +36,7 @@ export function measureWire(wire: WireMeasure, options: BenchOptions): Promise<M
   const clientWarmUpSeconds =
     library === undefined ? 0 : LIBRARY_WARM_UP_SECONDS[options.quick ? 'quick' : 'full'];
   return withClient(worker, (client) =>
-    compareServers(
+    (wire.isCold === true ? compareNewServers : compareServers)(
       {
         id,
         columns: columnsOf(wire),
@@ -84,7 +86,7 @@ function jobOf(wire: WireMeasure, contender: Contender, server: Server, options:
     port,
     nodePorts: server.cluster?.amqpPorts ?? [port],
     serverPids: pidsOf(server),
-    seconds: options.seconds,
+    seconds: wire.isCold === true ? COLD_SECONDS_MAX : options.seconds,
     messagesMax: wire.messagesMax ?? MESSAGES_MAX,
     drainSecondsMax: contender.isCeiling === true ? 0 : DRAIN_SECONDS_MAX[drain],
   };

@@ -3,11 +3,9 @@ import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.ts';
 
 const CONCURRENT_CALLS = 16;
 const BATCH = 10;
-const SINGLE_SENDS = 500;
-const BATCH_SENDS = 200;
 
 /** Sends one at a time, sends in tens, and then receives and deletes in tens. */
-export const round: Round = async ({ port, name, size, ledger, timed }) => {
+export const round: Round = async ({ port, name, ledger, timed }) => {
   const sqs = new SQS({
     endpoint: `http://127.0.0.1:${port}`,
     useQueueUrlAsEndpoint: false,
@@ -16,23 +14,22 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
   });
   const { QueueUrl } = await sqs.createQueue({ QueueName: name });
 
-  const sendAll = async (calls: number, send: () => Promise<void>): Promise<number> => {
+  const sendAll = async (hasMore: () => boolean, send: () => Promise<void>): Promise<number> => {
     const before = ledger.confirmed;
-    let started = 0;
     await concurrently(async () => {
-      while (started++ < calls * size) await send();
+      while (hasMore()) await send();
     });
     return ledger.confirmed - before;
   };
-  await timed('send', () =>
-    sendAll(SINGLE_SENDS, async () => {
+  await timed('send', (hasMore) =>
+    sendAll(hasMore, async () => {
       const sequence = ledger.send();
       await sqs.sendMessage({ QueueUrl, MessageBody: numberedBody(sequence) });
       ledger.confirm(sequence);
     }),
   );
-  await timed('send in tens', () =>
-    sendAll(BATCH_SENDS, async () => {
+  await timed('send in tens', (hasMore) =>
+    sendAll(hasMore, async () => {
       const sequences = Array.from({ length: BATCH }, () => ledger.send());
       const Entries = sequences.map((one) => ({ Id: String(one), MessageBody: numberedBody(one) }));
       const { Failed = [] } = await sqs.sendMessageBatch({ QueueUrl, Entries });

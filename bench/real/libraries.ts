@@ -8,6 +8,8 @@ import { rabbitmq, rabbitmqCluster } from '../server/rabbitmq.ts';
 
 const AMQPLIB = { library: 'amqplib', wire: 'amqp', slow: true } as const;
 const ONE_AT_A_TIME = { ...AMQPLIB, load: 'amqplib-one-at-a-time', figures: ['p50', 'p99'] } as const;
+/** What a test suite gets: a server that has just started, and has not optimized its code yet. */
+const FIRST_MESSAGES = { isCold: true, slow: true, ours: polymqDev, figures: ['cpu', 'rate'] } as const;
 const NO_SLOWER = { phase: 0, atMost: { p50: 1, p99: 1 } };
 
 /** Comparisons through Node.js client libraries. An SDK fills its core before the server does, so those rows also compare CPU time. */
@@ -42,6 +44,29 @@ export const LIBRARY_MEASURES: readonly WireMeasure[] = [
       { contender: emulator, phase: 0, atLeast: 1, atMost: { cpu: 0.9 } },
       { contender: emulator, phase: 1, atLeast: 1.5 },
     ],
+  },
+  {
+    ...FIRST_MESSAGES,
+    id: 'real-first-aws-sdk',
+    library: '@aws-sdk/client-sqs',
+    load: 'aws-sdk',
+    wire: 'aws',
+    messagesMax: 2_000,
+    phases: ['AWS SDK, the first 2,000 sends to `dev`'],
+    against: [{ contender: fauxqs, phase: 0, atMost: { cpu: 1 } }],
+  },
+  {
+    ...FIRST_MESSAGES,
+    id: 'real-first-pubsub-client',
+    library: '@google-cloud/pubsub',
+    load: 'google-client',
+    wire: 'gcp',
+    messagesMax: 12_000,
+    phases: [
+      "Google's Node client, the first 12,000 publishes to `dev`",
+      "Google's Node client, the first 12,000 deliveries from `dev`",
+    ],
+    against: [0, 1].map((phase) => ({ contender: emulator, phase })),
   },
   {
     id: 'real-service-bus-sdk',

@@ -11,11 +11,9 @@ export interface RoundContext {
   readonly port: number;
   /** A name for the round's resources that no other round uses. */
   readonly name: string;
-  /** A factor for the number of messages. */
-  readonly size: number;
   readonly ledger: Ledger;
-  /** Times a phase. `work` resolves with the number of messages that it handled. */
-  readonly timed: (name: string, work: () => Promise<number>) => Promise<void>;
+  /** Times a phase. `work` resolves with the number of messages that it handled. A phase that sends goes on while `hasMore` is true. */
+  readonly timed: (name: string, work: (hasMore: () => boolean) => Promise<number>) => Promise<void>;
 }
 
 /** Creates resources, sends and receives messages through a client library, and deletes the resources. */
@@ -28,9 +26,11 @@ export function loadOfRound(importRound: () => Promise<{ round: Round }>): Load 
     const ledger = new Ledger();
     const phases: Phase[] = [];
     const timed: RoundContext['timed'] = async (name, work) => {
-      phases.push(await phase(name, job, work));
+      const [end, last] = [performance.now() + job.seconds * 1000, ledger.sent + job.messagesMax];
+      const hasMore = (): boolean => ledger.sent < last && performance.now() < end;
+      phases.push(await phase(name, job, () => work(hasMore)));
     };
-    await round({ port: job.port, name: `client-${label}`, size: job.seconds, ledger, timed });
+    await round({ port: job.port, name: `client-${label}`, ledger, timed });
     return { phases, counts: ledger.counts(), drained: true };
   };
 }

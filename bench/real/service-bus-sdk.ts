@@ -4,11 +4,9 @@ import { numberedBody, numberIn, SILENCE_MS_MAX, type Round } from './round.ts';
 
 const CONCURRENT_CALLS = 16;
 const BATCH = 100;
-const SINGLE_SENDS = 1_000;
-const BATCH_SENDS = 30;
 
 /** Sends one at a time, sends in hundreds, and then receives in hundreds with peek-lock and completes each message. */
-export const round: Round = async ({ port, name, size, ledger, timed }) => {
+export const round: Round = async ({ port, name, ledger, timed }) => {
   await manageEntity(port, 'PUT', name);
   const client = new ServiceBusClient(
     `Endpoint=sb://127.0.0.1:${port};SharedAccessKeyName=bench;SharedAccessKey=bench;UseDevelopmentEmulator=true;`,
@@ -17,11 +15,10 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
   // This opens the connection and the link.
   await sender.createMessageBatch();
 
-  const sendAll = async (calls: number, perCall: number): Promise<number> => {
+  const sendAll = async (hasMore: () => boolean, perCall: number): Promise<number> => {
     const before = ledger.confirmed;
-    let started = 0;
     const work = async (): Promise<void> => {
-      while (started++ < calls * size) {
+      while (hasMore()) {
         const sequences = Array.from({ length: perCall }, () => ledger.send());
         const messages = sequences.map((one) => ({ body: Buffer.from(numberedBody(one)) }));
         await sender.sendMessages(perCall === 1 ? (messages[0] ?? []) : messages);
@@ -31,8 +28,8 @@ export const round: Round = async ({ port, name, size, ledger, timed }) => {
     await Promise.all(Array.from({ length: CONCURRENT_CALLS }, work));
     return ledger.confirmed - before;
   };
-  await timed('send', () => sendAll(SINGLE_SENDS, 1));
-  await timed('send in hundreds', () => sendAll(BATCH_SENDS, BATCH));
+  await timed('send', (hasMore) => sendAll(hasMore, 1));
+  await timed('send in hundreds', (hasMore) => sendAll(hasMore, BATCH));
 
   const receiver = client.createReceiver(name, {
     skipParsingBodyAsJson: true,
