@@ -73,7 +73,8 @@ function observeOnScratch(prepared: Prepared, caller: Caller): Promise<Observed>
   const { change, surroundings } = prepared;
   const live = prepared.live.view;
   return live.parts.declarations.led().withScratch(async (target) => {
-    const { broker, gate, openResources: open } = target;
+    const { broker, gate } = target;
+    const open = (): ReturnType<Target['openResources']> => target.openResources();
     const scratch = await ResourceView.open({ ...live.parts, broker, gate, open }, caller);
     const lacking = await completeCopy({ live, scratch }, change, surroundings);
     const stage = { view: scratch, kinds: await kindsOf(target), dryRun: true, lacking };

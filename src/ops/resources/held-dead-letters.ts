@@ -21,7 +21,7 @@ const remembered = new WeakMap<Broker, Map<ChannelName, OldestMessage>>();
 export class HeldDeadLetters {
   readonly #view: ResourceView;
   readonly #known: Map<ChannelName, OldestMessage>;
-  readonly #left = { queues: EXAMINED_MAX.queues as number, bytes: EXAMINED_MAX.bytes as number };
+  readonly #left: { queues: number; bytes: number } = { ...EXAMINED_MAX };
 
   constructor(view: ResourceView) {
     this.#view = view;

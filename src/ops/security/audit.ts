@@ -69,9 +69,9 @@ export class AuditLog {
     type: AuditType,
     user: string,
     origin: Origin,
-    what = '',
-    { operation, channel }: Pick<Entry, 'operation' | 'channel'> = {},
+    about: string | Pick<Entry, 'detail' | 'operation' | 'channel'> = '',
   ): void {
+    const { detail: what, operation, channel } = typeof about === 'string' ? { detail: about } : about;
     const section = (this.#sections[type] ??= {
       entries: [],
       latest: new Map(),

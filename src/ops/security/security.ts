@@ -275,14 +275,16 @@ export class Security {
         if (access === 'write') this.#refusals.note({ cause: 'right', user: clientId, detail: channel });
         if (policy !== undefined)
           this.#logRefusal(this.#policy === undefined ? 'AUTHENTICATION_USERS' : fileSetting, message);
-        this.audit.record('denied', clientId, origin, `${action} ${channel}`, {
+        this.audit.record('denied', clientId, origin, {
+          detail: `${action} ${channel}`,
           operation: attemptedOperation(),
         });
       },
       changed: ({ clientId, origin }, action, resource, type) =>
         typeof resource === 'string'
           ? this.audit.record(type ?? 'resource', clientId, origin, `${action} ${resource}`)
-          : this.audit.record('resource', clientId, origin, `${action} ${resource.id}`, {
+          : this.audit.record('resource', clientId, origin, {
+              detail: `${action} ${resource.id}`,
               channel: resource.channel,
             }),
       read: ({ clientId, origin }, action, resource) =>

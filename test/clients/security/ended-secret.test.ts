@@ -91,7 +91,7 @@ describe('a secret that ends', { timeout: 60_000 }, () => {
       { order: 'oldest', waitMs: WAIT_MS },
     ],
     ["the test API's wait", testApi, 'api', '/api/v1/test/wait', { channel: 'CHANNEL', timeoutMs: WAIT_MS }],
-  ])('ends %s', async (_, protocol, listener, path, body) => {
+  ])('ends %s', async (...[, protocol, listener, path, body]) => {
     const outcome = await outcomeOf(protocol, async (name, { token }) => {
       const filled = (text: string) =>
         text.replace('NAME', name).replace('CHANNEL', protocol.channelOf(name));

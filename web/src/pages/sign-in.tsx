@@ -15,6 +15,16 @@ function signInWith(value: string): void {
   location.reload();
 }
 
+const BRAND = (
+  <h1 class="brand">
+    <img src={logo} alt="" /> Polymq
+  </h1>
+);
+
+function Refusal({ of }: { readonly of: 'login' | 'token' }) {
+  return <Alert tone="error">This {of} is invalid or has expired.</Alert>;
+}
+
 export function SignIn() {
   const methods = useApi<SignInMethods>('sign-in', METHODS_MS);
   const { password = false, singleSignOn = false } = methods.data ?? {};
@@ -40,9 +50,7 @@ export function SignIn() {
   return (
     <main class="sign-in">
       <form class="card" onSubmit={submit}>
-        <h1 class="brand">
-          <img src={logo} alt="" /> Polymq
-        </h1>
+        {BRAND}
         {singleSignOn && (
           <button type="button" aria-disabled={task.isBusy} onClick={() => task.run(startSignOn)}>
             Continue with single sign-on
@@ -79,9 +87,7 @@ export function SignIn() {
             />
           )}
         </Labelled>
-        {wasRefused && (
-          <Alert tone="error">This {password ? 'login' : 'token'} is invalid or has expired.</Alert>
-        )}
+        {wasRefused && <Refusal of={password ? 'login' : 'token'} />}
         <Failure error={task.error} />
         <button class="primary">Sign in</button>
       </form>

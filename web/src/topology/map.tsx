@@ -84,6 +84,16 @@ function useLayout({ nodes, edges }: MapGraph): Layout | 'failed' | undefined {
   return layout;
 }
 
+/** The nodes and edges on the paths through a node, as the broker routes. */
+function usePaths(topology: MapGraph, id: string | undefined): ReturnType<typeof drawnPaths> | undefined {
+  const { data: found } = useApi<Topology>(
+    id && `topology${query({ focus: id, paths: 'true', max: NODES_MAX })}`,
+    PATHS_MS,
+  );
+  // The answer for an earlier selection stays until the next one has loaded.
+  return found !== undefined && found.nodes[0]?.id === id ? drawnPaths(topology, found) : undefined;
+}
+
 export function TopologyMap(props: {
   readonly topology: MapGraph;
   readonly focus: string;
@@ -98,13 +108,7 @@ export function TopologyMap(props: {
   );
   const [selectedId, select] = useState('');
   const selected = topology.nodes.find(({ id }) => id === selectedId);
-  const { data: found } = useApi<Topology>(
-    selected && `topology${query({ focus: selected.id, paths: 'true', max: NODES_MAX })}`,
-    PATHS_MS,
-  );
-  // The answer for an earlier selection stays until the next one has loaded.
-  const paths =
-    found !== undefined && found.nodes[0]?.id === selected?.id ? drawnPaths(topology, found) : undefined;
+  const paths = usePaths(topology, selected?.id);
   if (result === 'failed')
     return <Alert tone="error">The map could not be drawn. Use the list, or narrow the search.</Alert>;
   return (

@@ -52,9 +52,7 @@ export function usersCommand(program: Command, terminal: Terminal): void {
         const { warnings = [], ...user } = await new ApiClient(change).patch(
           responses.ChangedUser,
           `users/${inPath(name)}`,
-          {
-            [verb]: rights,
-          },
+          { [verb]: rights },
         );
         for (const warning of warnings) terminal.error(`polymq: warning: ${warning}\n`);
         print(change, [user], userTable([user]));

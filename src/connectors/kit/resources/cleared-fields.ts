@@ -59,7 +59,10 @@ export function splitChanges(
     const isReplaced = replacedStructures.includes(path[0] ?? '');
     const isWhole = fieldAt(path) !== undefined && fieldAt(path)?.type !== 'map';
     if (patch === null) {
-      if (isWhole || isReplaced || !isTable(before)) return clear(path, before !== undefined);
+      if (isWhole || isReplaced || !isTable(before)) {
+        clear(path, before !== undefined);
+        return undefined;
+      }
       return read(path, before, Object.fromEntries(Object.keys(before).map((name) => [name, null])));
     }
     if (isWhole || !isTable(patch)) return patch;

@@ -56,12 +56,6 @@ export function userRoutes(
     resources === undefined ? [] : rightWarnings(rights, await resources.open());
   const record = (request: FastifyRequest, what: string): void =>
     audit.record('user', clients.clientOf(request).clientId, originOfSocket(request.raw.socket, 'api'), what);
-  const show = (request: FastifyRequest, issued: IssuedSecret, user: Json<'User'>): Json<'UserSecret'> => {
-    const { password, token, signingKey } = issued;
-    const host = URL.canParse(`http://${request.hostname}`) ? request.hostname : 'localhost';
-    const patterns = user.admin ? ['*'] : ACCESSES.flatMap((access) => user[access]);
-    return { password, token, signingKey, clients: source.clientSettings({ ...issued, patterns }, host) };
-  };
 
   app.get('/api/v1/users', async (): Promise<Json<'UserList'>> => ({
     users: (await open()).list(),
@@ -79,14 +73,10 @@ export function userRoutes(
     );
     warnings.push(...misses);
     record(request, `add ${name}${describeRights('+', rights)}`);
-    const { acls = 0, wildcardAcls = 0 } = store.describe(name);
-    if (acls + wildcardAcls > 0)
-      warnings.push(
-        `ACLs already apply to ${name}: ${acls} for User:${name} and ${wildcardAcls} for User:*. They can allow more than its rights do, or deny them.`,
-      );
+    warnings.push(...aclWarnings(store.describe(name)));
     return reply.status(201).send({
       user: store.describe(name),
-      secret: issued && show(request, issued, store.describe(name)),
+      secret: issued && secretJson(source, request, issued, store.describe(name)),
       ...(warnings.length > 0 && { warnings }),
     } satisfies Json<'UserWithSecret'>);
   });
@@ -108,7 +98,7 @@ export function userRoutes(
     const { overlapSeconds } = readBody(rotation, request.body ?? {});
     const issued = await store.rotate(name, overlapSeconds * 1000);
     record(request, `rotate ${name} with an overlap of ${overlapSeconds} s`);
-    return { user: store.describe(name), secret: show(request, issued, store.describe(name)) };
+    return { user: store.describe(name), secret: secretJson(source, request, issued, store.describe(name)) };
   });
 
   app.get<Named>('/api/v1/users/:name/deliveries', async (request): Promise<Json<'UserDeliveries'>> => {
@@ -121,6 +111,25 @@ export function userRoutes(
     record(request, `remove ${request.params.name}`);
     return reply.status(204).send();
   });
+}
+
+function secretJson(
+  source: SecuritySource,
+  request: FastifyRequest,
+  issued: IssuedSecret,
+  user: Json<'User'>,
+): Json<'UserSecret'> {
+  const { password, token, signingKey } = issued;
+  const host = URL.canParse(`http://${request.hostname}`) ? request.hostname : 'localhost';
+  const patterns = user.admin ? ['*'] : ACCESSES.flatMap((access) => user[access]);
+  return { password, token, signingKey, clients: source.clientSettings({ ...issued, patterns }, host) };
+}
+
+function aclWarnings({ name, acls = 0, wildcardAcls = 0 }: Json<'User'>): readonly string[] {
+  if (acls + wildcardAcls === 0) return [];
+  return [
+    `ACLs already apply to ${name}: ${acls} for User:${name} and ${wildcardAcls} for User:*. They can allow more than its rights do, or deny them.`,
+  ];
 }
 
 /** Revoking a pattern that was never granted is an error, because the caller would believe that the access has ended. */

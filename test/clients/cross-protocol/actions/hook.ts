@@ -7,7 +7,9 @@ import { afterAll, beforeAll } from 'vitest';
 export function useHook(): () => string {
   const server = createServer((request, response) => void request.resume().on('end', () => response.end()));
   beforeAll(() => once(server.listen(0, '127.0.0.1'), 'listening'));
-  afterAll(() => void server.close().closeAllConnections());
+  afterAll(() => {
+    server.close().closeAllConnections();
+  });
   return () => `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 

@@ -1,4 +1,5 @@
 /* The fields that depend on others, updates that lose messages, and what the protocols' own clients see of an update. */
+import kafkajs from 'kafkajs';
 import { afterEach, expect, it } from 'vitest';
 import { useServer } from '../../../support/broker/server.ts';
 import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
@@ -67,7 +68,7 @@ it("warns before a shorter retention, and removes it again as Kafka's client see
   await admin.connect();
   const { resources } = await admin.describeConfigs({
     includeSynonyms: false,
-    resources: [{ type: 2, name: 'kept', configNames: ['retention.ms'] }],
+    resources: [{ type: kafkajs.ConfigResourceTypes.TOPIC, name: 'kept', configNames: ['retention.ms'] }],
   });
   expect(resources[0]?.configEntries[0]).toMatchObject({ isDefault: true });
   await admin.disconnect();

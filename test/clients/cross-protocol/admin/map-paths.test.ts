@@ -56,7 +56,7 @@ async function declare(
   { exchanges, bindings }: Generated,
 ): Promise<void> {
   for (const [i, { type, alternate }] of exchanges.entries())
-    await channel.assertExchange(prefix + EXCHANGES[i], type, {
+    await channel.assertExchange(prefix + EXCHANGES[i]!, type, {
       durable: false,
       ...(alternate && { alternateExchange: prefix + alternate }),
     });
@@ -105,7 +105,7 @@ it(
     const channel = await connection.createConfirmChannel();
     const seen = { exact: 0, flagged: 0, arrived: 0 };
     let runs = 0;
-    const property = fc.asyncProperty(topologies, async (topology) => {
+    const property = fc.property(topologies, async (topology) => {
       const prefix = `t${++runs}-`;
       const idOf = (name: string): string => `amqp-queue:%2F/${prefix}${name}`;
       const pathsOf = (name: string) => mapOf(`paths=true&focus=${encodeURIComponent(idOf(name))}`);

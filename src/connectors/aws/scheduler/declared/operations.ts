@@ -110,8 +110,10 @@ export function scheduleOperations(services: SchedulerContext): ConformingOperat
     actor: Actor,
     id: string,
     operation: OperationName,
-    definition?: ScheduleDefinition,
-    cleared = ClearedFields.NONE,
+    {
+      definition,
+      cleared = ClearedFields.NONE,
+    }: { definition?: ScheduleDefinition; cleared?: ClearedFields } = {},
   ): Promise<unknown> => {
     const { group, name } = partsOfScheduleKey(id);
     const current = broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, id)?.value.settings;
@@ -128,8 +130,8 @@ export function scheduleOperations(services: SchedulerContext): ConformingOperat
     schema: scheduleDefinition,
     keyFields: ['name', 'group', 'region', 'accountId'],
     idOf,
-    create: (actor, definition) => change(actor, idOf(definition), 'CreateSchedule', definition),
-    update: (actor, id, definition, cleared) => change(actor, id, 'UpdateSchedule', definition, cleared),
+    create: (actor, definition) => change(actor, idOf(definition), 'CreateSchedule', { definition }),
+    update: (actor, id, definition, cleared) => change(actor, id, 'UpdateSchedule', { definition, cleared }),
     async conform(actor, id, definition) {
       const { group, name } = partsOfScheduleKey(id);
       const current = broker.registry.get<ScheduleRecord>(SCHEDULE_KIND, id)?.value;

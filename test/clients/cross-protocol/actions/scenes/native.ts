@@ -1,7 +1,6 @@
 /* The scenes of MQTT, native channels, aliases and routes. */
 import { mqtt, mqttShared } from '../../../../support/uniform-clients/mqtt.ts';
 import { eventsStore, native } from '../../../../support/uniform-clients/native.ts';
-import { sns } from '../../../../support/uniform-clients/sns.ts';
 import { filled, HELD, made, make, NAMED, store, type Scenes } from './stage.ts';
 
 export const NATIVE_SCENES: Scenes = {
