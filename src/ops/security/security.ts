@@ -1,4 +1,4 @@
-import { type Clock, type Timer, realTime, SystemClock } from '../../base/clock.ts';
+import { type Clock, realTime, SystemClock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
 import { logRefusal } from '../../base/refusal-log.ts';
 import { readTextFile } from '../../input/files/read-file.ts';
@@ -33,6 +33,7 @@ import { OwnedRegistry } from '../../core/registry/owned-registry.ts';
 import type { RegistryEntry } from '../../core/registry/types.ts';
 import { Attempts } from './attempts.ts';
 import { RecentRefusals, type Refusal } from './recent-refusals.ts';
+import { Reloads, type Part } from './reloads.ts';
 import { AuditLog } from './audit.ts';
 import { describeRuleChanges } from './change-audit.ts';
 import { isolationOf, requiresClientCertificates } from './exposure.ts';
@@ -138,14 +139,6 @@ export async function openSecurity(parts: SecurityParts): Promise<Security> {
   });
 }
 
-/** A reloadable part: the certificates, the token key, the policy or the configuration. */
-interface Part {
-  readonly name: string;
-  readonly everySeconds: number;
-  /** Reads the files again and returns true if they changed. Throws if they are invalid. */
-  readonly refresh: () => boolean | Promise<boolean>;
-}
-
 /** Refusals since the start. */
 export interface SecurityStats {
   /** Undefined if authentication is off. */
@@ -172,9 +165,7 @@ export class Security {
   readonly #lists: CredentialLists;
   readonly #clock: Clock;
   readonly #log: Log;
-  readonly #parts: Part[] = [];
-  readonly #timers = new Map<Part, Timer>();
-  readonly #problems = new Map<Part, string>();
+  readonly #reloads: Reloads;
   readonly #authorization: AuthorizationConfig;
   readonly #readPolicy: Loaded['readPolicy'];
   readonly #stores: Loaded['stores'];
@@ -203,13 +194,14 @@ export class Security {
     this.audit = new AuditLog(clock, config.security.auditLog ? log : undefined);
     this.#clock = clock;
     this.#log = log;
+    this.#reloads = new Reloads(clock, log);
     this.#authorization = config.authorization;
     this.#readPolicy = loaded.readPolicy;
     const { autoReload } = config.security;
     if (hasTls(config.security)) {
       const tls = new TlsSettings(config.security);
       this.tls = tls;
-      this.#parts.push({ name: 'certificates', everySeconds: autoReload, refresh: () => tls.refresh() });
+      this.#reloads.add({ name: 'certificates', everySeconds: autoReload, refresh: () => tls.refresh() });
       log.info('TLS is enabled on all listeners', { certificateValidTo: tls.validTo });
     }
     // The delays are network time, which a test's clock must not hold up.
@@ -224,11 +216,11 @@ export class Security {
         ? { ...this.#requiredLogin(config.authentication, verifier), users, attempts, quotas }
         : { ...NO_IDENTITY, attempts, quotas, sharedPort: lists.sharedPort };
     if (verifier !== undefined)
-      this.#parts.push({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
+      this.#reloads.add({ name: 'token key', everySeconds: autoReload, refresh: () => verifier.refresh() });
     if (this.#readPolicy !== undefined) {
       this.#refreshPolicy();
       const everySeconds = config.authorization.autoReload;
-      this.#parts.push({ name: 'policy', everySeconds, refresh: () => this.#refreshPolicy() });
+      this.#reloads.add({ name: 'policy', everySeconds, refresh: () => this.#refreshPolicy() });
     }
   }
 
@@ -419,51 +411,21 @@ export class Security {
 
   /** Adds a part that is checked like the certificates. Call it before `start`. */
   watch(part: Part): void {
-    this.#parts.push(part);
+    this.#reloads.add(part);
   }
 
   start(): void {
     void this.provider?.refresh();
-    for (const part of this.#parts) this.#scheduleRefresh(part);
+    this.#reloads.start();
   }
 
   stop(): void {
-    for (const timer of this.#timers.values()) timer.cancel();
-    this.#timers.clear();
+    this.#reloads.stop();
   }
 
-  /** Reads all files again now. An invalid file is logged, and its previous content stays in force. */
+  /** See `Reloads.reload`. */
   reload(): void {
-    for (const part of this.#parts) void this.#refresh(part);
-  }
-
-  #scheduleRefresh(part: Part): void {
-    if (part.everySeconds === 0) return;
-    this.#timers.set(
-      part,
-      this.#clock.after(part.everySeconds * 1000, () => {
-        void this.#refresh(part);
-        this.#scheduleRefresh(part);
-      }),
-    );
-  }
-
-  /** Never rejects. A part that reads its files at once is done when this returns. */
-  async #refresh(part: Part): Promise<void> {
-    try {
-      const result = part.refresh();
-      if (result instanceof Promise ? await result : result) this.#log.info('reloaded', { what: part.name });
-      this.#problems.delete(part);
-    } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      // The same error is logged once, not at every check.
-      if (this.#problems.get(part) === why) return;
-      this.#problems.set(part, why);
-      this.#log.error('Failed to reload a security file; the previous version stays in effect', {
-        what: part.name,
-        error: why,
-      });
-    }
+    this.#reloads.reload();
   }
 
   #refreshPolicy(): boolean {
