@@ -26,8 +26,6 @@ const NODE_FEATURES = [
   'lease.witness',
   // The node routes a dead letter again if its target was deleted while it was in transit.
   'outbox.routing',
-  // The node stops the deliveries of a queue or log whose settings have `pausedAt`.
-  'pause',
 ] as const;
 
 export type NodeFeature = (typeof NODE_FEATURES)[number];

@@ -60,12 +60,17 @@ export function hasRoute(broker: BrokerView, queue: ChannelName): boolean {
   return routesFrom(broker, stats.channel).some(({ resolved }) => resolved?.source?.isQueue !== false);
 }
 
+/** Whether an operator has paused a queue or a log. Such a one is not deleted for being unused, because its consumers may be stopped on purpose. */
+export function isPaused(broker: BrokerView, channel: ChannelName): boolean {
+  return (broker.queueStats(channel) ?? broker.logStats(channel))?.settings.pausedAt !== undefined;
+}
+
 /**
- * Unix ms when a receiver last used a queue: `now` while the queue is in use, and 0 if no receiver has used it since its
+ * Unix ms when a receiver last used a queue: `now` while the queue is in use or paused, and 0 if no receiver has used it since its
  * leader started. A send does not count as use.
  */
 export function lastUsedAt(broker: BrokerView, queue: ChannelName, now: number): number {
-  if (isInUse(broker, queue)) return now;
+  if (isInUse(broker, queue) || isPaused(broker, queue)) return now;
   return broker.queueStats(queue, true)?.activity?.lastUsedAt ?? 0;
 }
 

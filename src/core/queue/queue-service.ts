@@ -350,6 +350,8 @@ export class QueueService {
 
   /** Applies new settings in memory. The caller has journaled them. */
   update(groupedQueue: GroupedQueue, settings: QueueSettings): void {
+    // A pause counts as a use until it ends.
+    if (groupedQueue.settings.pausedAt !== undefined) groupedQueue.lastWaitEndedAt = this.#core.clock.now();
     applySettings(this.#core.queues, groupedQueue, settings);
     // The receives that wait in locked groups get their messages when a pause ends.
     for (const lock of groupedQueue.locks?.held ?? []) lock.wake();

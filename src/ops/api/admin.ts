@@ -151,7 +151,7 @@ export async function buildAdmin(options: AdminOptions): Promise<AdminApi> {
   openApiRoute(app);
   aliasRoutes(app, clients, options.resources);
   queueRoutes(app, clients, options.resources, options.resourceAdmin?.service);
-  moveRoute(app, { clients, source: options.resources, clock: options.clock });
+  moveRoute(app, { clients, source: options.resources, clock: options.clock, groups: options.groups });
   if (options.groups !== undefined)
     groupRoutes(app, { clients, source: options.resources, groups: options.groups });
   await nextTurn();

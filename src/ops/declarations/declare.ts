@@ -1,4 +1,5 @@
 // The first half of a run: creates the declared resources that are missing, and makes the others as declared.
+import { keepingPauses } from '../pauses/paused.ts';
 import {
   FixedFields,
   type DeclaredKind,
@@ -272,8 +273,10 @@ export class Declarer {
     }
     const kind = this.#kindOf(item);
     this.#replacements++;
-    await kind.remove(run.actor, id, false);
-    await kind.create(run.actor, item.definition);
+    await keepingPauses(run.parts.target.broker, before, async () => {
+      await kind.remove(run.actor, id, false);
+      await kind.create(run.actor, item.definition);
+    });
     return { action: 'replace', messages };
   }
 

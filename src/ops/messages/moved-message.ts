@@ -23,7 +23,10 @@ export interface MovedMessage extends AdminMessage {
 }
 
 /** With `isBare`, no attribute or property is added, for a second attempt with a message that the topic has refused. */
-export type MoveConverter = (delivery: Delivery, isBare: boolean) => MovedMessage;
+export type MoveConverter = (
+  delivery: Pick<Delivery, 'message' | 'channel' | 'sequence' | 'enqueuedAt'>,
+  isBare: boolean,
+) => MovedMessage;
 
 /** Converts the messages of a queue for a topic. They keep their tags, and gain the key and the properties that the queue's clients see. */
 export async function moveConverter(
@@ -68,13 +71,16 @@ function fit(
   const tags = stored.note === undefined ? withoutCopiedTags(stored.tags, shown) : stored.tags;
   const { key } = shown;
   const own = origin?.protocol === target.protocol ? origin : undefined;
-  const additions = new Additions(
-    target,
-    textAttributes(tags),
-    isBare ? 0 : (target.attributesMax ?? Infinity),
-  );
   // Tags that are no attributes, such as `amqp.content-type`, already show a part of the message.
   const attributes = attributeTags(shown.attributes);
+  const additions = new Additions(
+    target,
+    // An empty one, such as the name of AMQP's default exchange, says nothing, and SNS would refuse the message for it.
+    textAttributes(tags).filter(
+      (one) => one.value !== '' || attributes.has(one.name) || target.takesAttribute?.(one) !== false,
+    ),
+    isBare ? 0 : (target.attributesMax ?? Infinity),
+  );
   const inTags = new Set([...tags].filter(([name]) => !attributes.has(name)).map(([, value]) => value));
   if (key !== undefined && !inTags.has(formatBytes(key)) && !tags.has(ADDED.key)) additions.addKey(key);
   const properties: Partial<Record<PropertyName, string>> = { metadata };

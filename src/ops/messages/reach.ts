@@ -7,10 +7,20 @@ export async function wouldVanish(
   request: Omit<PublishRequest, 'messages'>,
   message: AdminMessage,
 ): Promise<boolean> {
-  const { preview } = manager.collection(request.resource.kind);
   // A log keeps a message whether or not anyone is subscribed.
-  if (preview === undefined || request.resource.usesLog) return false;
-  const destinations = await preview({ ...request, messages: [message] }, message).catch(() => undefined);
+  if (request.resource.usesLog) return false;
+  return reachesNobody(manager, request, message).catch(() => false);
+}
+
+/** Whether no queue, subscription or partition would get the message. Rejects if the resource would refuse it. */
+export async function reachesNobody(
+  manager: ResourceManager,
+  request: Omit<PublishRequest, 'messages'>,
+  message: AdminMessage,
+): Promise<boolean> {
+  const destinations = await manager
+    .collection(request.resource.kind)
+    .preview?.({ ...request, messages: [message] }, message);
   return destinations?.every(({ reason }) => reason !== undefined) === true;
 }
 

@@ -4,6 +4,7 @@ import type { MessageState } from '../../core/browse-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import { countOf, describeCounts } from '../actions/words.ts';
 import type { Json } from '../api/responses/json.ts';
+import { formatSpan } from '../problems/words.ts';
 import type { Queue, QueueReader } from './queue-reader.ts';
 import type { Results } from './selection.ts';
 
@@ -11,6 +12,8 @@ const STAYING: Readonly<Record<string, string>> = {
   gone: 'Consumed, requeued or removed meanwhile.',
   'in-flight': 'Held by a consumer.',
 };
+
+const PAUSED = ', which is paused';
 
 function nameOf({ resource, channel }: Pick<Queue, 'resource' | 'channel'>): string {
   return resource === undefined ? `'${channel}'` : labelOf(resource);
@@ -28,7 +31,7 @@ export function describeSelection(
     );
   if (state === 'in-flight' && done > 0)
     details.push(
-      'Their consumers may still be working on them. They are not told, and their acknowledgements then have no effect.',
+      'Their consumers may still be working on them. They are not told, and their acknowledgements then fail or have no effect.',
     );
   for (const [to, all] of Map.groupBy(results, (one) => (one.status === 'redriven' ? one.to : undefined)))
     if (to !== undefined)
@@ -42,23 +45,38 @@ export function describeSelection(
 function targetOf(reader: QueueReader, channel: ChannelName): string {
   const queue = reader.queueNamed(channel);
   const isPaused = queue.broker.queueStats(queue.channel)?.settings.pausedAt !== undefined;
-  return `${nameOf(queue)}${isPaused ? ', which is paused' : ''}`;
+  return `${nameOf(queue)}${isPaused ? PAUSED : ''}`;
 }
 
-export interface PlannedMove {
+interface PlannedMove {
   readonly from: Pick<Queue, 'resource' | 'channel'>;
   readonly to: Pick<Queue, 'resource' | 'channel'>;
   readonly count: number;
   readonly staying: { readonly ready: number; readonly delayed: number; readonly inFlight: number };
-  /** Why the move would end before all ready messages have gone. */
-  readonly obstacle: string | undefined;
+  readonly isTargetPaused: boolean;
+  /** Most messages a second. */
+  readonly rate: number | undefined;
+  /** Such as why the move would end before all ready messages have gone. */
+  readonly notes: readonly string[];
 }
 
-export function describeMove({ from, to, count, staying, obstacle }: PlannedMove): Json<'ActionStatement'> {
+export function describeMove(move: PlannedMove): Json<'ActionStatement'> {
+  const { from, to, isTargetPaused, count, staying, rate, notes } = move;
   const left = describeCounts({ ...staying, deadLetters: 0, records: 0, offsets: 0 });
+  const pace =
+    rate === undefined || count <= rate
+      ? []
+      : [`At that rate, it takes about ${formatSpan((1000 * count) / rate)}.`];
   return {
     dryRun: true,
-    summary: `This moves ${countOf(count, 'message')} from ${nameOf(from)} to ${nameOf(to)}.`,
-    details: [...(obstacle === undefined ? [] : [obstacle]), ...(left === '' ? [] : [`${left} would stay.`])],
+    summary: `This moves ${countOf(count, 'message')} from ${nameOf(from)} to ${nameOf(to)}${isTargetPaused ? PAUSED : ''}.`,
+    details: [...notes, ...(left === '' ? [] : [`${left} would stay.`]), ...pace],
   };
+}
+
+export function blockedNote(count: number): readonly string[] {
+  if (count === 0) return [];
+  return [
+    `A move leaves the ${countOf(count, 'message')} whose group has one in flight or is locked. A redrive takes those too.`,
+  ];
 }

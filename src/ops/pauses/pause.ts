@@ -113,11 +113,14 @@ function limitsOf({
   overflow,
 }: QueueSettings): string[] {
   const lives = [messageTtlMs, retentionMs].filter((ms) => ms !== 0);
+  const lifeMs = Math.min(...lives);
+  const expiry =
+    lifeMs < 1000
+      ? 'Its messages expire almost at once, so every new message will.'
+      : `Its messages still expire after ${formatSpan(lifeMs)}.`;
   const atLimit = overflow === 'drop-head' ? 'drops its oldest messages' : 'refuses new messages';
   return [
-    ...(lives.length > 0
-      ? [`Its messages still expire after ${formatSpan(Math.max(0, Math.min(...lives)))}.`]
-      : []),
+    ...(lives.length > 0 ? [expiry] : []),
     ...(maxLength !== 0 || maxLengthBytes !== 0 ? [`At its length limit, it ${atLimit}.`] : []),
   ];
 }

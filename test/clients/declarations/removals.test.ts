@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { settle, startSite } from './edits.ts';
+import { amqp, useSite } from './rig.ts';
 
 describe('one apply --prune', () => {
   it('removes subjects that refer to each other, whatever the order of their names', async () => {
@@ -36,4 +37,15 @@ describe('one apply --prune', () => {
       expect([await site.ids(`servicebus-${kind}`), await site.problems()]).toEqual([[], []]);
     }
   });
+});
+
+it('keeps the pause of a queue that it replaces', async () => {
+  const site = useSite();
+  await site.start();
+  const file = (limit: number) =>
+    site.write('shop.json', amqp({ queues: [{ name: 'jobs', arguments: { 'x-max-length': limit } }] }));
+  await site.cli('apply', file(10));
+  await site.cli('pause', 'amqp.default.jobs');
+  expect((await site.cli('apply', '--prune', file(11))).out).toContain('1 replaced');
+  expect(await site.get('resources/amqp-queue/%252F%2Fjobs')).toHaveProperty('stats.pausedAt');
 });

@@ -135,20 +135,27 @@ function moveCommand(program: Command, terminal: Terminal): void {
       const api = new ApiClient(command);
       await warnOfNamesakes(api, terminal, from);
       if (dryRun === true)
-        return printDryRun(api, terminal, { path: `queues/${inPath(from)}/move`, body: { to, max }, json });
+        return printDryRun(api, terminal, {
+          path: `queues/${inPath(from)}/move`,
+          body: { to, max, rate },
+          json,
+        });
       // Messages that arrive during the move stay. Otherwise a move to a topic that feeds this queue would never end.
       const { ready } = await api.get(stats, `queues/${inPath(from)}`);
       const total = Math.min(max ?? Infinity, ready);
       const progress = new Progress(terminal, 'moved');
       const warnings = new Warnings(terminal);
       let done = 0;
+      const stopped = (error: unknown): never => {
+        if (done > 0 && json !== true)
+          terminal.error(`At least ${countOf(done)} moved to ${to} before the error.\n`);
+        throw error;
+      };
       do {
         const asked = { to, rate, max: Math.max(1, Math.min(total - done, CALL_MESSAGES_MAX)) };
-        const { moved, warnings: warned } = await api.post(
-          v.object({ moved: v.number(), ...warningsField }),
-          `queues/${inPath(from)}/move`,
-          asked,
-        );
+        const { moved, warnings: warned } = await api
+          .post(v.object({ moved: v.number(), ...warningsField }), `queues/${inPath(from)}/move`, asked)
+          .catch(stopped);
         warnings.print(warned);
         if (moved === 0) break;
         done += moved;

@@ -8,9 +8,12 @@ import type {
   OrderingSettings,
   QueueSettings,
 } from '../../../core/queue-types.ts';
-import { SENT, sentSince, sentWith, type FieldTable } from './table.ts';
+import { SENT, sentSince, type FieldTable } from './table.ts';
 
-const PAUSED_AT = sentWith('pause', '0.9.0');
+const PAUSED_AT = sentSince(
+  '0.9.0',
+  'It would deliver, so the admin API refuses a pause while such a node is a member',
+);
 
 export const QUEUE_SETTINGS = {
   durable: SENT,

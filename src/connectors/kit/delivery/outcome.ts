@@ -1,4 +1,4 @@
-import type { Drop, DropReason } from '../../../core/drop-reasons.ts';
+import type { Drop } from '../../../core/drop-reasons.ts';
 import type { Broker } from '../../../core/broker-api.ts';
 import { asSideCopy, keptBySender, type OutgoingMessage } from '../../../core/message.ts';
 import type { Delivery, SettleReport } from '../../../core/queue-types.ts';
@@ -83,11 +83,6 @@ export async function applyOutcome(
       await applyOutcome(broker, tokens, { kind: 'done', report }, isAckDurable);
     } else await deadLetter(broker, delivery, decision);
   }
-}
-
-/** Discards the messages of an attempt. */
-export function dropOutcome(dropReason: DropReason, reason: string): Outcome {
-  return { kind: 'done', report: { event: 'dropped', dropReason, reason } };
 }
 
 /** The outcome of an attempt that the broker has cut short. Its destination may have seen the messages if the request was `sent`. */

@@ -5,16 +5,19 @@ import { labelOf } from '../../../connectors/kit/resources/resource-manager.ts';
 import type { Resource } from '../../../connectors/kit/resources/resources.ts';
 import { channelName, type ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
+import { isPaused } from '../../../core/queue-state.ts';
 import { structure, whole } from '../../../input/schemas/shapes.ts';
+import { blockedOf, type MessageGroups } from '../../groups/message-groups.ts';
 import { Pace, RATE_MAX } from '../../messages/pace.ts';
-import { describeMove } from '../../messages/statements.ts';
+import { blockedNote, describeMove } from '../../messages/statements.ts';
 import { MESSAGES_PER_REQUEST_MAX, readBody } from '../messages/message-json.ts';
 import type { ApiClients } from '../requests/clients.ts';
 import { Resources, withWarnings, type ResourceSource } from '../resources/resources.ts';
 import type { Json } from '../responses/json.ts';
 import type { Routes } from '../security/declared-routes.ts';
 import { existingQueue } from './existing-queue.ts';
-import { moveToQueue, moveToTopic, rehearseMove, type Move } from './move.ts';
+import { rehearseMoveToQueue, rehearseMoveToTopic } from './move-rehearsal.ts';
+import { moveToQueue, moveToTopic, type Move } from './move.ts';
 
 export const moveBody = structure({
   to: v.string(),
@@ -27,6 +30,7 @@ interface Context {
   readonly clients: ApiClients;
   readonly source: ResourceSource | undefined;
   readonly clock: Clock;
+  readonly groups: MessageGroups | undefined;
 }
 
 export function moveRoute(app: Routes, context: Context): void {
@@ -47,15 +51,7 @@ export function moveRoute(app: Routes, context: Context): void {
         from,
         max,
       };
-      if (dryRun) {
-        const planned = await rehearseMove(move, target);
-        const named =
-          typeof target === 'string'
-            ? { channel: target, resource: resources.ownerOf(target) }
-            : { channel: target.channel, resource: target };
-        const report = describeMove({ ...planned, from: { channel: from, resource: source }, to: named });
-        return { moved: planned.count, report };
-      }
+      if (dryRun) return rehearse(context, resources, move, { source, target, rate });
       const pace = new Pace(clock, rate);
       const step = { ...move, max: pace.stepOf(Math.min(max, MESSAGES_PER_REQUEST_MAX)) };
       const { moved, warnings } =
@@ -63,9 +59,52 @@ export function moveRoute(app: Routes, context: Context): void {
           ? { moved: await moveToQueue(step, target), warnings: resources.warningsFor(target, 'queue') }
           : await moveToTopic(step, source, target);
       await pace.after(moved);
-      return withWarnings({ moved }, warnings);
+      const blocked = moved === 0 ? await blockedIn(context, move) : 0;
+      return withWarnings({ moved }, [...warnings, ...blockedNote(blocked)]);
     },
   );
+}
+
+/** The ready messages that wait behind a held message of their group. A move takes only what a consumer could get. */
+async function blockedIn({ groups }: Context, { client, from }: Move): Promise<number> {
+  const stats = client.broker.queueStats(from);
+  if (stats === undefined || groups === undefined) return 0;
+  return blockedOf(stats, await groups.factsOf([stats])) ?? 0;
+}
+
+async function rehearse(
+  context: Context,
+  resources: Resources,
+  move: Move,
+  {
+    source,
+    target,
+    rate,
+  }: { source: Resource | undefined; target: Resource | ChannelName; rate: number | undefined },
+): Promise<Json<'MoveResult'>> {
+  const { ready = 0, delayed = 0, inFlight = 0 } = move.client.broker.queueStats(move.from) ?? {};
+  const blocked = await blockedIn(context, move);
+  const possible = { ...move, max: Math.max(0, Math.min(ready - blocked, move.max)) };
+  const isQueue = typeof target === 'string';
+  const { count, obstacle } = await (isQueue
+    ? rehearseMoveToQueue(possible, target)
+    : rehearseMoveToTopic(possible, source, target));
+  const report = describeMove({
+    from: { channel: move.from, resource: source },
+    to: isQueue
+      ? { channel: target, resource: resources.ownerOf(target) }
+      : { channel: target.channel, resource: target },
+    count,
+    rate,
+    isTargetPaused: isQueue && isPaused(move.client.broker, target),
+    staying: { ready: ready - count, delayed, inFlight },
+    notes: [
+      ...(obstacle === undefined ? [] : [obstacle]),
+      ...blockedNote(blocked),
+      ...(isQueue ? resources.warningsFor(target, 'queue') : []),
+    ],
+  });
+  return { moved: count, report };
 }
 
 /** A topic, or else a queue, or else an exchange. An exchange can have the name of a queue. */
@@ -81,6 +120,9 @@ async function targetOf(
   try {
     const queue = await existingQueue(context, request, name);
     resources.requireQueueName(queue);
+    const [problem] = resources.ungroupedProblems(queue);
+    if (problem !== undefined)
+      throw new BrokerError('invalid-argument', `${problem} A move keeps none, but a redrive does.`);
     return queue;
   } catch (error) {
     const isExchange = ({ role, kind }: Resource): boolean =>

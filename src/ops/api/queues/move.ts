@@ -10,12 +10,9 @@ import type { ChannelName } from '../../../core/channel-name.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import type { Delivery } from '../../../core/queue-types.ts';
 import { moveConverter, type MoveConverter } from '../../messages/moved-message.ts';
-import { VANISH_CAUSES, wouldVanish } from '../../messages/reach.ts';
+import { reachesNobody, VANISH_CAUSES } from '../../messages/reach.ts';
 import { givenPriorityOf } from '../../messages/sender-format.ts';
 import { noRoomText, roomForMove } from '../../../connectors/kit/delivery/room.ts';
-import { roomIn } from '../../../core/queue-state.ts';
-import type { PlannedMove } from '../../messages/statements.ts';
-import { MESSAGES_PER_REQUEST_MAX } from '../messages/message-json.ts';
 import { ANSWER_BYTES_MAX } from '../requests/limits.ts';
 import type { Sender } from '../channels/topics.ts';
 import { requireNeeds } from '../../../connectors/kit/access/declarations.ts';
@@ -23,7 +20,7 @@ import { MOVE } from '../security/rights.ts';
 import { requeue } from '../../../core/lease-ends.ts';
 
 /** Most messages that one request moves to a topic, which a crash can repeat. */
-const TOPIC_MOVE_MESSAGES_MAX = 100;
+export const TOPIC_MOVE_MESSAGES_MAX = 100;
 
 const MOVE_REASON = 'moved through the admin API';
 
@@ -65,44 +62,13 @@ export async function moveToQueue(
   }
 }
 
-function requireTarget(client: Move['client'], from: ChannelName, to: ChannelName): void {
+export function requireTarget(client: Move['client'], from: ChannelName, to: ChannelName): void {
   requireNeeds(client, MOVE.each.target, { channel: to, usesLog: false });
   if (client.broker.baseOf(to) === client.broker.baseOf(from))
     throw new BrokerError(
       'invalid-argument',
       `Cannot move messages: '${from}' and '${to}' are the same queue.`,
     );
-}
-
-/** What all steps of a move would do now. It makes the move's checks, and looks for room for the first messages. */
-export async function rehearseMove(
-  { manager, client, from, max }: Move,
-  to: ChannelName | Resource,
-): Promise<Pick<PlannedMove, 'count' | 'staying' | 'obstacle'>> {
-  const { broker } = client;
-  const { ready = 0, delayed = 0, inFlight = 0 } = broker.queueStats(from) ?? {};
-  const planned = (count: number, obstacle: string | undefined) => ({
-    count,
-    staying: { ready: ready - count, delayed, inFlight },
-    obstacle,
-  });
-  const wanted = Math.min(ready, max);
-  if (typeof to !== 'string') {
-    manager.publisherOf(client, to);
-    return planned(
-      wanted,
-      `It stops at the first message that the ${to.type} refuses or would deliver nowhere.`,
-    );
-  }
-  requireTarget(client, from, to);
-  const takeRoom = await roomForMove(broker, to);
-  const first = await broker.peek(from, Math.min(wanted, MESSAGES_PER_REQUEST_MAX) || 1, {
-    maxBytes: ANSWER_BYTES_MAX,
-  });
-  const fitting = first.filter(({ message }) => takeRoom(message.body)).length;
-  if (fitting < first.length) return planned(fitting, noRoomText(to));
-  const mayFill = first.length < wanted && roomIn(broker, to)?.dropsOldest === true;
-  return planned(wanted, mayFill ? `It stops earlier if '${to}' reaches its length limit.` : undefined);
 }
 
 /** The source may have no priorities, as a dead-letter queue often has not. */
@@ -191,7 +157,8 @@ async function publishConverted(
 async function publishWhileTaken(manager: ResourceManager, request: PublishRequest): Promise<PublishResult> {
   const messages: AdminMessage[] = [];
   for (const message of request.messages) {
-    if (await wouldVanish(manager, request, message)) break;
+    // The publish reports a refusal.
+    if (await reachesNobody(manager, request, message).catch(() => false)) break;
     messages.push(message);
   }
   const result = messages.length === 0 ? { ids: [] } : await manager.publish({ ...request, messages });

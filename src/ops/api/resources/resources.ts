@@ -96,14 +96,8 @@ export class Resources {
     const resources = this.#resourcesOf(channel);
     const real = this.#broker.baseOf(channel);
     if (kind === 'log' && resources.some(({ usesLog }) => usesLog)) return [];
-    const queues = kind === 'queue' ? resources.filter(({ role }) => role === 'queue') : [];
-    if (queues.length > 0) {
-      const isGroup = this.#broker.resolve(channel) !== real;
-      return (isGroup ? [] : queues).flatMap((resource) => {
-        const { format } = this.manager.collection(resource.kind);
-        return format?.ungroupedProblem?.({ broker: this.#broker, channel: real, resource }) ?? [];
-      });
-    }
+    if (kind === 'queue' && resources.some(({ role }) => role === 'queue'))
+      return this.ungroupedProblems(channel);
     const stored = `Messages were stored in the plain ${kind} '${real}'`;
     const [other] = resources;
     if (other?.role === 'internal' && kind === 'queue')
@@ -113,6 +107,17 @@ export class Resources {
     if (namespace === undefined)
       return [...this.#blockingWarnings(real, stored), ...this.namesakeWarnings(channel)];
     return [`No ${namespace.type} exists for this name. ${stored}.${this.#suggestion(real)}`];
+  }
+
+  /** Why no receiver would get a message that is stored under this name, because it names none of the queue's groups. */
+  ungroupedProblems(channel: ChannelName): readonly string[] {
+    const real = this.#broker.baseOf(channel);
+    if (this.#broker.resolve(channel) !== real) return [];
+    return this.#resourcesOf(channel).flatMap((resource) => {
+      if (resource.role !== 'queue') return [];
+      const { format } = this.manager.collection(resource.kind);
+      return format?.ungroupedProblem?.({ broker: this.#broker, channel: real, resource }) ?? [];
+    });
   }
 
   /** Warns if the name is that of a native channel, and also the name that another protocol's clients use for a resource. */

@@ -5,7 +5,7 @@ import { useServer } from '../../../support/broker/server.ts';
 import { AdminApi } from '../../../support/protocol-helpers/admin-api.ts';
 import { amqp } from '../../../support/uniform-clients/amqp.ts';
 
-const server = useServer({ connectors: ['native', 'amqp'] });
+const server = useServer({ connectors: ['native', 'amqp', 'aws', 'gcp', 'service-bus'] });
 const api = () => new AdminApi(server());
 const post = (queue: string, route: string, body: object) =>
   api().call<Json<'SelectionResults'> & Json<'MoveResult'>>('POST', `queues/${queue}/${route}`, body);
@@ -44,6 +44,63 @@ describe('a dry run', () => {
     expect(planned.report?.details.join()).toContain('is at its length limit');
     expect([planned[figure], await readyIn(from)]).toEqual([2, 5]);
     expect((await post(from, route, body))[figure]).toBe(2);
+  });
+});
+
+describe('a move does what its dry run says', () => {
+  async function filled(name: string, options = {}) {
+    const channel = await amqpChannel();
+    await channel.assertQueue(name, options);
+    for (let i = 0; i < 5; i++) channel.sendToQueue(name, Buffer.from('x'));
+    await expect.poll(() => readyIn(`amqp.default.${name}`), { timeout: 30_000 }).toBe(5);
+    return { channel, from: `amqp.default.${name}` };
+  }
+
+  it.each([
+    ['pubsub-topic', { name: 'projects/p/topics/unread' }],
+    ['sns-topic', { name: 'unread' }],
+    ['amqp-exchange', { name: 'unread' }],
+    ['servicebus-topic', { name: 'unread' }],
+  ])('and stops at a %s without subscribers', async (kind, definition) => {
+    const { from } = await filled(`to-${kind}`);
+    const { channel: to = 'amqp.default.unread' } = await api().create(kind, definition);
+    const { moved, report } = await post(from, 'move', { to, dryRun: true });
+    expect([moved, report?.details[0]]).toEqual([0, expect.stringContaining('would be lost')]);
+    await expect(post(from, 'move', { to })).rejects.toThrow('would be lost');
+    expect(await readyIn(from)).toBe(5);
+  });
+
+  it("and takes the messages of AMQP's default exchange to an SNS topic", async () => {
+    const { from } = await filled('to-sns');
+    await api().create('sqs-queue', { name: 'subscribed' });
+    await api().create('sns-topic', { name: 'read' });
+    await api().create('sns-subscription', { topic: 'read', queue: 'subscribed' });
+    for (const dryRun of [true, false])
+      expect((await post(from, 'move', { to: 'sns.read', dryRun })).moved).toBe(5);
+    expect(await readyIn('sqs.subscribed')).toBe(5);
+  });
+
+  it('and leaves a blocked group', async () => {
+    const { from, channel } = await filled('blocked', { arguments: { 'x-group-mode': 'ordered' } });
+    await channel.get('blocked');
+    await api().send('beside-blocked');
+    const note = expect.stringContaining('leaves the 4 messages whose group');
+    const to = 'beside-blocked';
+    expect(await post(from, 'move', { to, dryRun: true })).toMatchObject({
+      moved: 0,
+      report: { details: [note, expect.any(String)] },
+    });
+    expect(await post(from, 'move', { to })).toMatchObject({ moved: 0, warnings: [note] });
+  });
+
+  it('and refuses a queue with sessions', async () => {
+    const { from } = await filled('to-sessions');
+    await api().create('servicebus-queue', { name: 'sessions', requiresSession: true });
+    for (const dryRun of [true, false])
+      await expect(post(from, 'move', { to: 'servicebus.sessions', dryRun })).rejects.toThrow(
+        'requires sessions',
+      );
+    expect(await readyIn(from)).toBe(5);
   });
 });
 

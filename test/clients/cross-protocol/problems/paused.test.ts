@@ -72,3 +72,47 @@ it('marks the arrow that leaves a paused subscription on the map, and not the on
     push: 'paused',
   });
 });
+
+it.each([
+  ['amqp-queue', 60_000, { arguments: { 'x-expires': 60_000 } }],
+  ['servicebus-queue', 300_000, { autoDeleteOnIdle: 'PT5M' }],
+  [
+    'pubsub-subscription',
+    86_400_000,
+    {
+      project: 'shop',
+      topic: 'projects/shop/topics/idle',
+      expirationPolicy: { ttl: '86400s' },
+      messageRetentionDuration: '600s',
+    },
+  ],
+])(
+  'keeps a %s that expires when it is unused, until that time has passed after the pause',
+  async (kind, idleMs, fields) => {
+    const scene = newScene();
+    await scene.api.create('pubsub-topic', { name: 'projects/shop/topics/idle' }).catch(() => undefined);
+    const { id } = await scene.api.create(kind, { name: scene.name, ...fields });
+    const exists = () =>
+      scene.api.get(kind, id).then(
+        () => true,
+        () => false,
+      );
+    await act(scene, 'pause', kind, id);
+    for (const part of [1.2, 0.9]) await scene.jump(part * idleMs);
+    await act(scene, 'resume', kind, id);
+    await scene.jump(0.6 * idleMs);
+    expect(await exists()).toBe(true);
+    await scene.jump(idleMs);
+    await expect.poll(exists, { timeout: 30_000 }).toBe(false);
+  },
+);
+
+it('keeps an auto-delete queue whose last consumer is stopped', async () => {
+  const scene = newScene();
+  const { channel } = await scene.connect(amqp);
+  await channel.assertQueue(scene.name, { autoDelete: true });
+  const { consumerTag } = await channel.consume(scene.name, () => undefined);
+  await act(scene, 'pause', 'amqp-queue', `%2F/${scene.name}`);
+  await channel.cancel(consumerTag);
+  expect(await channel.checkQueue(scene.name)).toMatchObject({ consumerCount: 0 });
+});

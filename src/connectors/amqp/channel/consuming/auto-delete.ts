@@ -1,3 +1,4 @@
+import { isPaused } from '../../../../core/queue-state.ts';
 import { type Queue, consumerCount } from '../../model/types.ts';
 import type { ChannelHost } from '../host.ts';
 import { recount } from '../remote-queue.ts';
@@ -14,7 +15,12 @@ export async function deleteUnused(
 ): Promise<void> {
   const unused = new Set(
     left.filter(
-      (queue) => queue.autoDelete && queue.alive && queue.consumers === 0 && !topology.hasRoute(queue),
+      (queue) =>
+        queue.autoDelete &&
+        queue.alive &&
+        queue.consumers === 0 &&
+        !topology.hasRoute(queue) &&
+        !isPaused(broker, queue.channel),
     ),
   );
   const exclusive = endedConnection === undefined ? [] : vhost.exclusiveNames.of(endedConnection);
