@@ -71,7 +71,7 @@ export interface QueueSample {
   /** A copy, which later drops do not change. Undefined until the first drop. */
   readonly dropped: ReadonlyMap<DropReason, number> | undefined;
   /** The last message that a length limit has kept out. Each refusal makes a new object. */
-  readonly lastRefusal: { readonly sender: string } | undefined;
+  readonly lastRefusal: { readonly sender: string; readonly bytes: number } | undefined;
   /** A consumer is registered, a receive waits, or a lock is held or waited for. */
   readonly hasReceivers: boolean;
   readonly lastReceiveAt: number;
@@ -82,6 +82,8 @@ export interface QueueSample {
   readonly mostDelivered: SampledMessage | undefined;
   /** How many of those have come back at least once. */
   readonly repeated: number;
+  /** Whether the length limits would admit a message with a body of this size. */
+  hasRoomFor(bytes: number): boolean;
   /** The counts are live, so copy what must be compared later. */
   consumers(): Iterable<CountedConsumer>;
   /** Undefined for a receiver that the queue has forgotten, or that got its leases from an earlier leader. */

@@ -30,6 +30,8 @@ export interface FailingTarget {
   readonly dropped: number;
   /** The target is known to be down, and is not tried meanwhile. */
   readonly isDown: boolean;
+  /** What fails is a request to confirm the subscription at `place`, and no user's message. */
+  readonly isConfirmation?: true;
   /** The queue or message group in which its messages wait. */
   readonly queue: ChannelName;
   /** Removes it until its next failure. */

@@ -15,7 +15,7 @@ import { RedeliveryLoop } from './judges/redelivery-loop.ts';
 import { FullQueue, RefusedSenders } from './judges/refused-senders.ts';
 import { StalledConsumers } from './judges/stalled-consumers.ts';
 import { StalledSubscriber } from './judges/stalled-subscriber.ts';
-import { formatSpan, messages } from './words.ts';
+import { formatSpan, messages, withStop } from './words.ts';
 
 export interface Remedy {
   readonly advice: string;
@@ -64,8 +64,8 @@ const DROP_ADVICE: Partial<Record<DropReason, string>> = {
   expired: 'Add consumers, or raise the time to live.',
   retention: 'Start or add consumers, or raise the retention.',
   'log-retention': 'Add consumers or make them faster, or raise the retention.',
-  overflow: `The queue is full. Add consumers, raise its length limit, or give it a dead-letter queue. ${FIXED_LIMIT}`,
-  'queue-full': `The queue that they were meant for is full. Add consumers to it, or raise its length limit. ${FIXED_LIMIT}`,
+  overflow: `The queue was full. If that goes on, add consumers, raise its length limit, or give it a dead-letter queue. ${FIXED_LIMIT}`,
+  'queue-full': `The queue that they were meant for was full. If that goes on, add consumers to it, or raise its length limit. ${FIXED_LIMIT}`,
   'delivery-limit': "Check the consumer's log, and give the queue a dead-letter queue.",
   'dead-letter-unrouted': 'Bind a queue to its dead-letter exchange.',
   'target-missing':
@@ -86,7 +86,7 @@ const REFUSAL_ADVICE = {
   alarm: 'Consume the longest queues, or give the broker more disk or memory.',
   'storage-quota':
     'Consume the largest of its channels, which may be another one, or raise the quota. QUOTAS_STORAGE lists its channels.',
-  'queue-full': `Add consumers or make them faster, or raise its length limit. ${FIXED_LIMIT}`,
+  'queue-full': `If that goes on, add consumers or make them faster, or raise its length limit. ${FIXED_LIMIT}`,
 };
 
 const CHECK_LOGIN = "Correct that client's credentials, or stop it.";
@@ -247,7 +247,7 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
     sentence({ cause, user, detail, channel, count }, { lasted }) {
       const sender = user === '' ? '' : `, last those of '${user}'`;
       if (count !== undefined)
-        return `It is full, and has refused ${messages(count)}${sender}. Only a sender that waits for a confirmation is told.`;
+        return `It was full, and has refused ${messages(count)}${sender}. Only a sender that waits for a confirmation is told.`;
       const what = {
         right: `sends to '${detail}' have been refused for lack of the right to write, last those of '${user}'`,
         'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,
@@ -315,7 +315,7 @@ export const STANDING = {
   },
   unconfirmed: {
     advice:
-      'Let the endpoint open the SubscribeURL of the confirmation that it was sent. Subscribing again sends a new one.',
+      'Let the endpoint open the SubscribeURL of the confirmation that it was sent. If none has arrived, repair the endpoint and subscribe again, which sends a new one.',
   },
   paused: { advice: 'When the reason for the pause is gone, end it in the console or with `polymq resume`.' },
   'no-consumer': { advice: 'Start its consumers, or check why they cannot connect.' },
@@ -349,10 +349,6 @@ export type StandingCode = keyof typeof STANDING;
 
 function nameOf(messageId: string | undefined): string {
   return messageId === undefined || messageId === '' ? 'a message' : `the message '${messageId}'`;
-}
-
-function withStop(text: string): string {
-  return text.endsWith('.') ? text : `${text}.`;
 }
 
 function partitionOf({ topic, partition }: PartitionName): string {

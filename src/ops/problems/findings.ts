@@ -99,6 +99,8 @@ export interface FactsByCode {
     /** See `FailingTarget`. */
     readonly dropsInMs?: number | undefined;
     readonly dropped?: number;
+    /** It is no problem of its own, and only explains why a subscription is `unconfirmed`. */
+    readonly isConfirmation?: true;
   };
   'group-rebalancing': BaseFacts & Pick<MemberFailure, 'host' | 'reason'>;
   'client-reconnecting': BaseFacts & ClientFailure;
@@ -138,4 +140,8 @@ export function logKey(channel: ChannelName): string {
 /** Also the subject of any other resource that has no queue or log of its own. */
 export function readerKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
   return `${kind}:${id}`;
+}
+
+export function isFailedConfirmation(finding: Finding): finding is Finding<'delivery-failing'> {
+  return 'isConfirmation' in finding.facts;
 }

@@ -1,12 +1,13 @@
 import type { MetricFamily } from '../../connectors/kit/connector.ts';
 import { WATCHED_CODES } from './codes.ts';
-import { BROKER_KEY, type Finding } from './findings.ts';
+import { BROKER_KEY, isFailedConfirmation, type Finding } from './findings.ts';
 
 /** Most series of `polymq_resource_problems` on one node. */
 const PROBLEM_SERIES_MAX = 1_000;
 
 /** A node's own findings, so that the sum over the nodes is right. */
-export function problemMetrics(findings: readonly Finding[]): readonly MetricFamily[] {
+export function problemMetrics(found: readonly Finding[]): readonly MetricFamily[] {
+  const findings = found.filter((one) => !isFailedConfirmation(one));
   const byResource = Map.groupBy(
     findings.filter(({ subject }) => subject !== BROKER_KEY).map(labelsOf),
     (labels) => JSON.stringify(labels),

@@ -14,3 +14,7 @@ export function formatSpan(ms: number): string {
   const count = Math.max(1, Math.floor(ms / unitMs));
   return `${count} ${unit}${count === 1 ? '' : 's'}`;
 }
+
+export function withStop(text: string): string {
+  return text.endsWith('.') ? text : `${text}.`;
+}

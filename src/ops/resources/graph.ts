@@ -4,6 +4,7 @@ import type { Endpoint, Onward, Resource, ResourceLink } from '../../connectors/
 import { INTERNAL_SUBSCRIPTION_PREFIX, type ChannelName } from '../../core/channel-name.ts';
 import { pausedAtOf } from '../pauses/paused.ts';
 import { ALIAS } from './aliases.ts';
+import { mayDelay } from './may-delay.ts';
 import type { ResourceKey } from './types.ts';
 import { routingOf, type ResourceView } from './view.ts';
 
@@ -75,8 +76,8 @@ export class Graph {
   }
 
   /**
-   * The part of the graph that explains one resource: its own edges, and the paths on which dead letters can reach it. `seen` is
-   * called for each link to the resource.
+   * The part of the graph that explains one resource: its own edges, the paths on which dead letters can reach it and, if it may be a
+   * delay queue, those on which they leave it. `seen` is called for each link to the resource.
    */
   static async around(
     view: ResourceView,
@@ -101,6 +102,13 @@ export class Graph {
     for (const node of upstream) {
       if (node !== start && node.resource !== undefined) await view.linksTo(node.resource, INCOMING, add);
       for (const { from, to } of node.edges) if (to === node && from.role !== 'queue') upstream.add(from);
+    }
+    const downstream = new Set([graph.nodeOf(resource)]);
+    for (const node of downstream) {
+      if (node.resource === undefined || (node.role === 'queue' && !mayDelay(view, node.resource))) continue;
+      add(node.resource);
+      if (node.role !== 'queue') await view.linksTo(node.resource, ['source'], add);
+      for (const { from, to } of node.edges) if (from === node) downstream.add(to);
     }
     return graph;
   }
@@ -133,9 +141,6 @@ export class Graph {
   #add(resource: Resource): void {
     const { links, filter, endpoints = [], inactive, onward } = routingOf(resource);
     if (links.length + endpoints.length === 0) return;
-    // A pause stops what leaves a resource, and messages still arrive.
-    const outward =
-      inactive ?? (pausedAtOf(this.#view.parts.broker, resource) === undefined ? undefined : 'paused');
     const { edge } = this.#view.descriptionOf(resource.kind);
     const flow = resource.kind === ALIAS ? 'alias' : (edge ?? 'subscription');
     const label = filter === '' ? undefined : filter;
@@ -146,6 +151,11 @@ export class Graph {
     // The edges of a subscription or binding that holds no messages begin at its source.
     const own = edge === undefined ? this.nodeOf(resource) : source && this.nodeAt(source);
     if (own === undefined) return;
+    // A pause stops what leaves a resource, also through a route, and messages still arrive.
+    const isPaused = [resource, route && own.resource].some(
+      (one) => one !== undefined && pausedAtOf(this.#view.parts.broker, one) !== undefined,
+    );
+    const outward = inactive ?? (isPaused ? 'paused' : undefined);
     for (const link of links) {
       const { relation } = link;
       const other = relation === 'source' && edge !== undefined ? undefined : this.nodeAt(link);

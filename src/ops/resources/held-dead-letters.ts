@@ -13,6 +13,7 @@ const REMEMBERED_QUEUES_MAX = 20_000;
 interface OldestMessage {
   readonly enqueuedAt: number;
   readonly origin: DeadLetterOrigin | undefined;
+  readonly expires: boolean;
 }
 
 const remembered = new WeakMap<Broker, Map<ChannelName, OldestMessage>>();
@@ -31,7 +32,7 @@ export class HeldDeadLetters {
   /** Call it after the view's `refresh`. */
   async areIn(queue: Resource): Promise<boolean> {
     const { broker } = this.#view.parts;
-    const origin = await this.#originOfOldest(queue);
+    const origin = (await this.#oldestOf(queue))?.origin;
     if (origin === undefined || origin.source === queue.channel) return false;
     // A work queue in a retry loop gets dead letters too.
     return (
@@ -41,7 +42,14 @@ export class HeldDeadLetters {
     );
   }
 
-  async #originOfOldest(resource: Resource): Promise<DeadLetterOrigin | undefined> {
+  /** Whether the queue's messages expire, by its time to live or by their own. */
+  async expireIn(queue: Resource): Promise<boolean> {
+    const stats = this.#view.parts.broker.queueStats(queue.channel);
+    if (stats === undefined) return false;
+    return stats.settings.messageTtlMs !== 0 || ((await this.#oldestOf(queue))?.expires ?? stats.expired > 0);
+  }
+
+  async #oldestOf(resource: Resource): Promise<OldestMessage | undefined> {
     const {
       parts: { broker },
       manager,
@@ -56,7 +64,7 @@ export class HeldDeadLetters {
       return undefined;
     const enqueuedAt = stats.activity?.oldestEnqueuedAt ?? 0;
     const known = this.#known.get(channel);
-    if (known?.enqueuedAt === enqueuedAt) return known.origin;
+    if (known?.enqueuedAt === enqueuedAt) return known;
     if (this.#left.queues-- <= 0 || this.#left.bytes <= 0) return undefined;
     this.#left.bytes -= stats.bytes / stats.ready;
     try {
@@ -66,8 +74,9 @@ export class HeldDeadLetters {
       const { format = PLAIN_FORMAT } = manager.collection(resource.kind);
       const origin = oldest && format.show(oldest, { broker, channel, resource }).deadLetter;
       if (this.#known.size >= REMEMBERED_QUEUES_MAX) this.#known.clear();
-      this.#known.set(channel, { enqueuedAt, origin });
-      return origin;
+      const examined = { enqueuedAt, origin, expires: oldest !== undefined && oldest.expiresAt > 0 };
+      this.#known.set(channel, examined);
+      return examined;
     } catch (caught) {
       // It has been deleted, or its leader is away.
       if (caught instanceof BrokerError) return undefined;

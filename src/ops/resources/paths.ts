@@ -47,13 +47,21 @@ export class Paths {
     return paths;
   }
 
-  /** The queues in which dead letters end up. */
-  async deadLetterQueues(): Promise<Map<GraphNode, DeadLetterSources>> {
+  /** The first queues that the messages of an edge reach. */
+  queuesBehind(edge: Edge): readonly GraphNode[] {
+    return [...this.#behind(edge).nodes].filter(
+      ({ role, resource }) => role === 'queue' && resource !== undefined,
+    );
+  }
+
+  /** The queues in which dead letters end up. What leaves a delay queue has not failed. */
+  async deadLetterQueues(
+    delayQueues: ReadonlyMap<GraphNode, unknown>,
+  ): Promise<Map<GraphNode, DeadLetterSources>> {
     const queues = new Map<GraphNode, DeadLetterSources>();
     await inSlices(this.#graph.edges, (edge) => {
-      if (edge.relation !== 'dead-letter') return;
-      for (const node of this.#behind(edge).nodes) {
-        if (node.role !== 'queue' || node.resource === undefined) continue;
+      if (edge.relation !== 'dead-letter' || delayQueues.has(edge.from)) return;
+      for (const node of this.queuesBehind(edge)) {
         const queue = queues.getOrInsertComputed(node, () => ({ sources: new Set(), isDirect: false }));
         queue.sources.add(edge.from);
         queue.isDirect ||= node === edge.to;

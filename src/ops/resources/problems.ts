@@ -6,10 +6,19 @@ import { deliveriesOf, pausedAtOf } from '../pauses/paused.ts';
 import { holdsWhilePaused, isReachedLimit, withLimitsReached } from '../problems/causes.ts';
 import { STANDING, type StandingCode } from '../problems/codes.ts';
 import { describeFinding } from '../problems/describe.ts';
-import { BROKER_KEY, CHANNEL_KEY, logKey, queueKey, readerKey, type Finding } from '../problems/findings.ts';
+import {
+  BROKER_KEY,
+  CHANNEL_KEY,
+  isFailedConfirmation,
+  logKey,
+  queueKey,
+  readerKey,
+  type Finding,
+} from '../problems/findings.ts';
 import { lossWithoutConsumer, reprieveOf, warningOf } from '../problems/forecasts.ts';
 import type { ClusterFindings } from '../problems/monitor.ts';
-import { formatSpan, messages } from '../problems/words.ts';
+import { formatSpan, messages, withStop } from '../problems/words.ts';
+import { delayQueuesOf } from './delay-queues.ts';
 import { nodeIdOf, type Graph, type GraphNode } from './graph.ts';
 import { HeldDeadLetters } from './held-dead-letters.ts';
 import { Paths, type DeadLetterSources } from './paths.ts';
@@ -89,11 +98,15 @@ function headerProblems(view: ResourceView, queue: Resource): readonly Problem[]
 export class Problems {
   readonly unreachableNodes: number;
   readonly #findings = new Map<string, Finding[]>();
+  readonly #failedConfirmations = new Map<string, Finding<'delivery-failing'>>();
   readonly #resting: ReadonlySet<string>;
   readonly #view: ResourceView;
   /** The queues that get dead letters, by node id. */
   readonly #deadLetterQueues = new Map<string, DeadLetterSources & { depthBefore: number }>();
   readonly #held: HeldDeadLetters;
+  /** The node ids of the delay queues, and of the queues that their messages expire into. */
+  readonly #delayQueues = new Set<string>();
+  readonly #behindDelays = new Set<string>();
 
   private constructor(view: ResourceView, { resting, unreachableNodes }: ClusterFindings) {
     this.#view = view;
@@ -107,18 +120,22 @@ export class Problems {
     const problems = new Problems(view, found);
     await inSlices(found.findings, (finding) => {
       const subject = finding.subject === CHANNEL_KEY ? subjectOfSource(view, finding) : finding.subject;
-      problems.#findings.getOrInsert(subject, []).push(finding);
+      if (isFailedConfirmation(finding)) problems.#failedConfirmations.set(subject, finding);
+      else problems.#findings.getOrInsert(subject, []).push(finding);
     });
     await Promise.all(graph.edges.flatMap(({ route }) => route?.flow?.refresh?.() ?? []));
+    const paths = await Paths.of(graph);
+    const delayQueues = await delayQueuesOf(view, { graph, paths, held: problems.#held });
+    await inSlices(delayQueues, ([{ id }, targets]) => {
+      problems.#delayQueues.add(id);
+      for (const target of targets) problems.#behindDelays.add(target.id);
+    });
     const keys: string[] = [];
-    await inSlices(
-      await (await Paths.of(graph)).deadLetterQueues(),
-      ([{ id, resource }, { isDirect, sources }]) => {
-        if (resource === undefined) return;
-        problems.#deadLetterQueues.set(id, { isDirect, sources, depthBefore: 0 });
-        keys.push(view.historyKeyOf(resource));
-      },
-    );
+    await inSlices(await paths.deadLetterQueues(delayQueues), ([{ id, resource }, { isDirect, sources }]) => {
+      if (resource === undefined) return;
+      problems.#deadLetterQueues.set(id, { isDirect, sources, depthBefore: 0 });
+      keys.push(view.historyKeyOf(resource));
+    });
     const depths =
       keys.length === 0 ? [] : await view.parts.history.depthsBefore(keys, GROWTH_MINUTES * 60_000);
     for (const [i, queue] of [...problems.#deadLetterQueues.values()].entries())
@@ -131,7 +148,8 @@ export class Problems {
     await this.#view.refresh(resources);
     for (const queue of resources) {
       const id = nodeIdOf(queue);
-      if (queue.role === 'queue' && !this.#deadLetterQueues.has(id) && (await this.#held.areIn(queue)))
+      if (queue.role !== 'queue' || this.#deadLetterQueues.has(id) || this.#behindDelays.has(id)) continue;
+      if (await this.#held.areIn(queue))
         this.#deadLetterQueues.set(id, { isDirect: true, sources: new Set(), depthBefore: Infinity });
     }
   }
@@ -175,7 +193,12 @@ export class Problems {
     if (pause.length > 0)
       return [...this.#about(readerKey(resource), ({ code }) => holdsWhilePaused(code)), ...pause];
     if (routingOf(resource).inactive !== 'unconfirmed') return this.#about(readerKey(resource));
-    const message = `The endpoint of the ${resource.type} '${resource.name}' has not confirmed it, and gets no messages. They are not kept for it.`;
+    const failed = this.#failedConfirmations.get(readerKey(resource));
+    const why =
+      failed !== undefined && this.#view.client.may({ ...failed.source, access: 'read' })
+        ? ` The request to confirm it has failed: ${withStop(failed.facts.error)}`
+        : '';
+    const message = `The endpoint of the ${resource.type} '${resource.name}' has not confirmed it, and gets no messages. They are not kept for it.${why}`;
     return [problem('unconfirmed', message)];
   }
 
@@ -251,7 +274,7 @@ export class Problems {
   #backlog({ id, resource }: GraphNode, stats: ResourceStats, isPushed: boolean): Problem | undefined {
     const { ready = 0, delayed = 0, inFlight = 0, idleMs = Infinity } = stats;
     const depth = ready + delayed + inFlight;
-    if (depth === 0) return undefined;
+    if (depth === 0 || this.#delayQueues.has(id)) return undefined;
     const { unusedMs = Infinity, readyMs = Infinity } = (resource && this.#view.absenceOf(resource)) ?? {};
     const isConsumed = isPushed || inFlight > 0 || Math.min(idleMs, unusedMs) < ABSENCE_MS_MAX;
     const deadLetters = this.#deadLetterQueues.get(id);

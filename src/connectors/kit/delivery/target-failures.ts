@@ -10,7 +10,7 @@ import type { Outcome } from './outcome.ts';
 const FAILING_TARGETS_MAX = 100;
 
 /** Where a job goes. */
-export interface Target extends Pick<FailingTarget, 'place' | 'name' | 'queue'> {
+export interface Target extends Pick<FailingTarget, 'place' | 'name' | 'queue' | 'isConfirmation'> {
   /** Tells the targets of one loop apart. Absent: the loop has one. */
   readonly key?: string;
   /** False once its failures no longer matter, as when its rule is deleted or it is paused for a right. Absent: they do. */

@@ -176,7 +176,7 @@ export class AdmittedBatch {
     if (room === 'without-held') return !refusesDeadLetter(this.#core, queue, message);
     const isLossless = room === 'lossless' && mayDrop?.includes(groupedQueue.base.name) !== true;
     if ((this.#rooms ??= new Rooms(this.#core)).admits(groupedQueue, message, isLossless)) return true;
-    groupedQueue.lastRefusal = { sender: shortCopy(message.clientId ?? '') };
+    groupedQueue.lastRefusal = { sender: shortCopy(message.clientId ?? ''), bytes: message.body.length };
     return false;
   }
 }

@@ -10,6 +10,7 @@ import type {
 } from '../../progress-types.ts';
 import type { QueueSettings } from '../../queue-types.ts';
 import type { NamedConsumer } from '../../waiting-types.ts';
+import { hasRoomFor } from '../limits/room.ts';
 import { messageIn } from '../reports/reporting.ts';
 import { oldestEnqueuedAt } from '../state/activity.ts';
 import type { GroupedQueue } from '../state/grouped-queue.ts';
@@ -78,6 +79,10 @@ export class LiveQueueSample implements QueueSample {
     this.holdings = this.#holdingsAmong(leased);
     if (queue.members.size > 1) this.groupHeads = this.#groupHeadsAmong(slots);
     this.#countDeliveries(slots);
+  }
+
+  hasRoomFor(bytes: number): boolean {
+    return hasRoomFor(this.#core.queues, this.#queue, bytes);
   }
 
   consumers(): Iterable<CountedConsumer> {

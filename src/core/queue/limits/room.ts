@@ -102,6 +102,12 @@ function expiringAtOnce(store: QueueStore, queue: GroupedQueue, demand: Demand):
   return queue.expiry === undefined || ready >= queue.ready ? { ready, arriving: Infinity } : undefined;
 }
 
+/** See `QueueSample.hasRoomFor`. */
+export function hasRoomFor(store: QueueStore, queue: GroupedQueue, bytes: number): boolean {
+  const room = new Room(queue.settings, waitingLoad(store, queue, NONE_LEAVES));
+  return room.dropsOldest || room.fits(bytes);
+}
+
 /** See `QueueStats.load`. */
 export function losslessLoad(store: QueueStore, queue: GroupedQueue): QueueLoad {
   if (queue.settings.overflow !== 'drop-head' && (queue.members.size === 1 || queue.keyed !== undefined))

@@ -145,7 +145,7 @@ export class GroupedQueue extends MeteredChannel {
   /** Undefined until its first drop. */
   dropped: Map<DropReason, number> | undefined;
   /** See `QueueSample.lastRefusal`. */
-  lastRefusal: { readonly sender: string } | undefined;
+  lastRefusal: { readonly sender: string; readonly bytes: number } | undefined;
 
   constructor(
     id: number,

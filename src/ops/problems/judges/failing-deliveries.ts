@@ -22,8 +22,10 @@ export class FailingDeliveries implements NodeJudge<Facts> {
   readonly #runs = new WeakMap<FailingTarget, Run>();
 
   judge({ now, failingTargets, depthOf }: NodeMoment): readonly Placed<Facts>[] {
-    return failingTargets.flatMap((failing) => {
+    return failingTargets.flatMap((failing): Placed<Facts> | [] => {
       const { place, name: target, error, attempts, isDown, dropsAt, dropped } = failing;
+      if (failing.isConfirmation === true)
+        return { place, facts: { target, error, waiting: 0, since: failing.since, isConfirmation: true } };
       const waiting = depthOf(failing.queue);
       const { since, ...before } = this.#runs.get(failing) ?? { since: now, lastAt: now, attempts };
       const lastAt = isDown || attempts > before.attempts ? now : before.lastAt;

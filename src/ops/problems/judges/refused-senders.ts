@@ -46,20 +46,21 @@ function runKeyOf({ cause, user, detail }: RefusalFacts): string {
 
 /**
  * Finds a queue that refuses messages because of its length limits. That is reported at once, because a sender that waits for no answer
- * loses them, unless the queue dead-letters what it refuses. It ends when the queue has room again.
+ * loses them, unless the queue dead-letters what it refuses. It ends at the first sample without a refusal at which the last
+ * refused message would fit.
  */
 export class FullQueue implements QueueJudge<Facts> {
-  #run: (Run & { readonly count: number; readonly ready: number }) | undefined;
+  #run: (Run & { readonly count: number }) | undefined;
 
   judge({ now, queue, before }: QueueMoment): readonly Facts[] {
     const { lastRefusal, ready, dropped } = queue;
     if (lastRefusal === undefined) return [];
     const earlier = this.#run !== undefined && now - this.#run.lastAt <= GAP_MS_MAX ? this.#run : undefined;
     if (lastRefusal === before.lastRefusal)
-      this.#run = earlier && ready >= earlier.ready ? earlier : undefined;
+      this.#run = queue.hasRoomFor(lastRefusal.bytes) ? undefined : earlier;
     else {
       const added = (dropped?.get('queue-full') ?? 0) - (before.dropped?.get('queue-full') ?? 0);
-      this.#run = { since: earlier?.since ?? now, lastAt: now, count: (earlier?.count ?? 0) + added, ready };
+      this.#run = { since: earlier?.since ?? now, lastAt: now, count: (earlier?.count ?? 0) + added };
     }
     const run = this.#run;
     if (run === undefined || (run.count === 0 && !hasLasted(run))) return [];

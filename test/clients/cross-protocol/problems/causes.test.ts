@@ -7,6 +7,7 @@ import { pubSub, subscriptionOf } from '../../../support/uniform-clients/pubsub.
 import { sns } from '../../../support/uniform-clients/sns.ts';
 import { sqs, sqsFifo } from '../../../support/uniform-clients/sqs.ts';
 import { runCli } from '../../../support/broker/cli.ts';
+import { metricsOf } from '../../../support/broker/server.ts';
 import { commit } from '../../kafka/kafka-server.ts';
 import { countOf, expectHarmless, PATIENTLY } from './applications.ts';
 import { webhook, WITH_TARGETS } from './incidents/delivery-failing.ts';
@@ -178,6 +179,41 @@ describe('a full queue', () => {
     expect(await scene.step(SAMPLE_MS)).toEqual([]);
   });
 
+  it.each([
+    ['reject-publish', 0, []],
+    ['reject-publish', 1, []],
+    ['drop-head', 0, [{ code: 'messages-dropped' }]],
+  ])(
+    'with %s is not called full when %i messages are left by the next sample',
+    async (overflow, left, later) => {
+      const { scene, client, send } = await open(overflow);
+      await scene.step(SAMPLE_MS);
+      await send();
+      await finish(await client.consume(scene.name, { prefetch: 0 }), 2 - left);
+      const problems = await scene.step(SAMPLE_MS);
+      expect(problems).toMatchObject([saying(/(refused|dropped) 2 messages/)]);
+      expect(JSON.stringify(problems)).not.toContain('is full');
+      expect(await scene.step(SAMPLE_MS)).toMatchObject(later);
+    },
+  );
+
+  it('by its bytes is a problem until the refused message would fit', async () => {
+    const scene = newScene();
+    const client = await scene.connect(amqp);
+    await client.channel.assertQueue(scene.name, {
+      arguments: { 'x-max-length-bytes': 20, 'x-overflow': 'reject-publish' },
+    });
+    await client.send(scene.name, bodies(3));
+    await scene.step(SAMPLE_MS);
+    await expect(client.send(scene.name, [{ body: 'x'.repeat(10) }])).rejects.toThrow();
+    const consumer = await client.consume(scene.name, { prefetch: 0 });
+    expect(await scene.step(SAMPLE_MS)).toMatchObject([{ code: 'senders-refused' }]);
+    await finish(consumer, 1);
+    expect(await scene.step(SAMPLE_MS)).toMatchObject([{ code: 'senders-refused' }]);
+    await finish(consumer, 1);
+    expect(await scene.step(SAMPLE_MS)).toEqual([]);
+  });
+
   it('that drops behind a stalled consumer is one problem', async () => {
     const { scene, client, send } = await open('drop-head');
     await take(await client.consume(scene.name, { prefetch: 1 }), 1);
@@ -283,4 +319,30 @@ describe('an SNS webhook', () => {
     await client.sns.confirmSubscription({ TopicArn, Token: await target.confirmationToken() });
     expect(await scene.problems()).toEqual([]);
   });
+
+  it.each([503, 404])(
+    'that answers its confirmation with %i is unconfirmed, and loses no message',
+    async (status) => {
+      const scene = newScene();
+      const client = await scene.connect(sns);
+      const { TopicArn } = await client.sns.createTopic({ Name: scene.name });
+      const target = new Target(`unconfirmed/${scene.name}`);
+      target.confirmationStatus = status;
+      await client.sns.subscribe({ TopicArn, Protocol: 'http', Endpoint: target.url });
+      const Token = await target.confirmationToken();
+      const failed = {
+        code: 'unconfirmed',
+        ...saying(new RegExp(`request to confirm it has failed: .*${status}`)),
+      };
+      await expect.poll(() => scene.step(SAMPLE_MS), PATIENTLY).toMatchObject([failed]);
+      const seen = await scene.steps(8);
+      expect(seen).toMatchObject(Array(8).fill(failed));
+      expect(JSON.stringify(seen)).not.toContain('Cannot POST');
+      expect(await metricsOf(scene.server)).not.toMatch(
+        new RegExp(`resource_problems.*(handshakes|${scene.name})`),
+      );
+      await client.sns.confirmSubscription({ TopicArn, Token });
+      expect([...(await scene.problems()), ...(await scene.step())]).toEqual([]);
+    },
+  );
 });

@@ -116,3 +116,16 @@ it('keeps an auto-delete queue whose last consumer is stopped', async () => {
   await channel.cancel(consumerTag);
   expect(await channel.checkQueue(scene.name)).toMatchObject({ consumerCount: 0 });
 });
+
+it.each(['classic', 'stream'])('marks the route that leaves a paused %s queue on the map', async (type) => {
+  const scene = newScene();
+  const { api, name } = scene;
+  const { id } = await api.create('amqp-queue', { name, arguments: { 'x-queue-type': type } });
+  await api.create('native-queue', { name: `${name}-to` });
+  await api.create('route', { from: amqp.channelOf(name), to: `${name}-to` });
+  const edges = async () => (await api.call<Json<'Topology'>>('GET', `topology?search=${name}`)).edges;
+  await act(scene, 'pause', 'amqp-queue', id);
+  expect(await edges()).toMatchObject([{ relation: 'route', inactive: 'paused' }]);
+  await act(scene, 'resume', 'amqp-queue', id);
+  expect((await edges()).map(({ inactive }) => inactive)).toEqual([undefined]);
+});

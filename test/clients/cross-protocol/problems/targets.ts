@@ -12,7 +12,7 @@ const server = createServer((request, response) => {
   const target = targets.get(new URL(request.url!, ORIGIN).pathname)!;
   void text(request).then((body) => {
     const isConfirmation = request.headers['x-amz-sns-message-type'] === 'SubscriptionConfirmation';
-    const status = isConfirmation ? 200 : target.status;
+    const status = isConfirmation ? target.confirmationStatus : target.status;
     if (isConfirmation) target.token = (JSON.parse(body) as { Token: string }).Token;
     // The broker has read the answer when it has closed the connection.
     else request.socket.once('close', () => target.answers.push(status));
@@ -31,6 +31,7 @@ export class Target {
   readonly url: string;
   readonly answers: number[] = [];
   status: number;
+  confirmationStatus = 200;
   /** Of an SNS subscription's confirmation. */
   token: string | undefined;
 

@@ -14,8 +14,9 @@ import type { PublishContext } from '../publishing/context.ts';
 import type { AwsContext } from '../../shared/context.ts';
 import type { TopicContext } from '../topics/topic-registry.ts';
 import { endpointOrigin } from '../../../../transport/outgoing/post-events.ts';
-import { targetOfQueue, type Target } from '../../../kit/delivery/target-failures.ts';
-import { TOKEN_LIFE_MS } from '../subscriptions/tokens.ts';
+import type { Target } from '../../../kit/delivery/target-failures.ts';
+import { findToken, TOKEN_LIFE_MS } from '../subscriptions/tokens.ts';
+import { topicResource } from '../../shared/access/requirements.ts';
 
 /** A confirmation request that waits to be posted. It is stored as JSON in a message's body. */
 interface Handshake extends Confirmation {
@@ -112,15 +113,27 @@ export class HandshakeQueue implements WebhookQueue {
   readonly #services: PublishContext;
   readonly name = 'confirmations';
   readonly channel: ChannelName = HANDSHAKE_CHANNEL;
+  readonly holdsConfirmations = true;
 
   constructor(services: PublishContext) {
     this.#services = services;
   }
 
+  /** A failure matters only while the subscription waits for this confirmation. */
   describeTarget(delivery: Delivery | undefined): Target {
-    const { endpoint = '', topicArn = '' } = (delivery && read(delivery)) ?? {};
-    const name = `${endpointOrigin(endpoint)} (to confirm a subscription of ${topicArn})`;
-    return { ...targetOfQueue(HANDSHAKE_CHANNEL, name), key: name };
+    const { broker, clock, topics } = this.#services;
+    const { endpoint = '', token = '' } = (delivery && read(delivery)) ?? {};
+    const id = findToken(broker, token, clock.now())?.subscription ?? '';
+    const topic = topics.findSubscription(id)?.record.topic;
+    const channel = topic === undefined ? HANDSHAKE_CHANNEL : topicResource(topic);
+    return {
+      place: { kind: 'queue', channel, resource: { kind: 'sns-subscription', id } },
+      name: endpointOrigin(endpoint),
+      queue: HANDSHAKE_CHANNEL,
+      key: token,
+      isConfirmation: true,
+      isCurrent: () => topics.findSubscription(id)?.record.pendingToken === token,
+    };
   }
 
   prepare(): Promise<void> {

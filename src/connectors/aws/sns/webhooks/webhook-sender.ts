@@ -87,6 +87,8 @@ export interface WebhookQueue {
   /** The endpoint's name in message events. */
   readonly endpoint?: string;
   readonly target?: PostTarget | undefined;
+  /** It holds no user's messages, so giving one up is no loss. */
+  readonly holdsConfirmations?: true;
   /** What the list of problems says about the destination of a message, or of all of them. */
   describeTarget(delivery: Delivery | undefined): Target;
   /** Creates the queue if it is missing. */
@@ -133,8 +135,8 @@ export class WebhookSender {
         this.#log('error', 'An SNS HTTP delivery failed inside the broker; retrying', { message }),
     });
     const targetOf = (delivery: Delivery | undefined): Target => ({
-      ...queue.describeTarget(delivery),
       isCurrent: () => pauseState.reason === undefined,
+      ...queue.describeTarget(delivery),
     });
     this.#loop = new DeliveryLoop<Delivery>({
       broker,
@@ -229,13 +231,14 @@ export class WebhookSender {
     return { kind: 'failed', report: { reason }, policy, error: postError(result), dropsInMs };
   }
 
-  /** Undefined if the message will become a dead letter. */
+  /** Undefined if the message will become a dead letter, or is only a confirmation. */
   #msUntilDropped(
     delivery: Delivery,
     retry: DeliveryPolicy['retry'],
     result: PostOutcome,
   ): number | undefined {
-    if (this.#queue.deadLetter(delivery, '') !== undefined) return undefined;
+    if (this.#queue.holdsConfirmations === true || this.#queue.deadLetter(delivery, '') !== undefined)
+      return undefined;
     if (!isTemporary(result) || retryDelay(retry, delivery.receiveCount) === undefined) return 0;
     return Math.max(1, 1_000 * secondsOfRetries(retry, delivery.receiveCount));
   }
@@ -287,7 +290,8 @@ export class WebhookSender {
     });
     if (deadLetter === undefined) {
       counters.dropped++;
-      return { kind: 'drop', dropReason: 'delivery-failed', reason };
+      const dropReason = this.#queue.holdsConfirmations === true ? 'inactive-subscriber' : 'delivery-failed';
+      return { kind: 'drop', dropReason, reason };
     }
     const target = broker.baseOf(deadLetter.channel);
     this.#report('dead-lettered', delivery, { reason, target, attempt: delivery.receiveCount });
