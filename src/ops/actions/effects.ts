@@ -24,6 +24,8 @@ export interface Effects {
   readonly consumers: number;
   /** The stores of deleted resources that still exist and have messages. */
   readonly left: readonly Holding[];
+  /** The stores of a changed subject that have messages. */
+  readonly held: readonly Holding[];
   /** The subject's stores that have messages and now keep them less long, with their new retention. */
   readonly shortened: readonly { readonly before: Holding; readonly now: Holding['retention'] }[];
   readonly dependents: readonly Dependent[];
@@ -36,6 +38,7 @@ export const NO_EFFECTS: Effects = {
   destroyed: NOTHING,
   consumers: 0,
   left: [],
+  held: [],
   shortened: [],
   dependents: [],
   triggers: [],
@@ -74,6 +77,7 @@ export async function findEffects(
     destroyed: { ...sumOf(deleted), offsets: countOffsets(live, surroundings, gone, deleted) },
     consumers: deleted.reduce((sum, { consumers, isInternal }) => sum + (isInternal ? 0 : consumers), 0),
     left: isDeleted ? withMessages : [],
+    held: isDeleted ? [] : withMessages,
     shortened: (isDeleted ? [] : withMessages).flatMap((before) => {
       const now = nowOf(before)?.retention ?? before.retention;
       return now.ms < before.retention.ms || now.bytes < before.retention.bytes ? [{ before, now }] : [];

@@ -58,11 +58,12 @@ export function reportOf(view: ResourceView, findings: Findings): Report {
   const isTouched = outcome === 'changed' || outcome === 'deleted';
   const declared = declarationsOf(view, isTouched ? [subject, ...removed.filter(sees)] : []);
   const counted = describeCounts(destroyed);
+  const onStored = effectsOnStored(view, findings);
   const details = [
     action !== 'delete' && counted !== '' && `${tense('This deletes', 'Deleted')} ${counted}`,
     stranded.length > 0 &&
       `Up to ${countOf(messagesIn(sumOf(stranded)), 'message')} waiting for it will not be delivered`,
-    ...describeShortened(effects),
+    ...onStored.map(({ text }) => text),
     removed.length > 0 && `${tense('It also deletes', 'Also deleted')} ${nameResources(removed, sees)}`,
     ...changes.slice(0, FIELDS_NAMED_MAX).map((change) => describeChange(change, tense)),
     changes.length > FIELDS_NAMED_MAX &&
@@ -87,7 +88,7 @@ export function reportOf(view: ResourceView, findings: Findings): Report {
     action,
     resource: namesOf(subject),
     outcome,
-    losesMessages: messagesIn(destroyed) + stranded.length + effects.shortened.length > 0,
+    losesMessages: messagesIn(destroyed) + stranded.length > 0 || onStored.some(({ isLoss }) => isLoss),
     destroyed,
     kept,
     changes,
@@ -132,6 +133,22 @@ function describeChange({ field, from, to }: FieldChange, tense: Tense): string 
   if (from === undefined) return `${name} ${tense('will be', 'was')} set to ${describeValue(to)}`;
   if (describeValue(from) === describeValue(to)) return `${name} ${tense('will get', 'got')} another value`;
   return `${name} ${tense('will change', 'changed')} from ${describeValue(from)} to ${describeValue(to)}`;
+}
+
+/** What the new settings do to the messages that the subject already holds. */
+function effectsOnStored(
+  view: ResourceView,
+  { subject, changes, effects }: Findings,
+): readonly { text: string; isLoss: boolean }[] {
+  if (effects.held.length === 0) return [];
+  const { effectOnStored } = view.descriptionOf(subject.kind);
+  const holds = `It holds ${describeCounts(sumOf(effects.held))}`;
+  return [
+    ...describeShortened(effects).map((text) => ({ text, isLoss: true })),
+    ...changes
+      .flatMap(({ field, to }) => effectOnStored?.(field, to) ?? [])
+      .map(({ text, isLoss }) => ({ text: `${holds}, and will ${text}`, isLoss })),
+  ];
 }
 
 function describeShortened({ shortened }: Effects): readonly string[] {

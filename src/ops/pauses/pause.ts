@@ -120,7 +120,7 @@ function limitsOf({
       : `Its messages still expire after ${formatSpan(lifeMs)}.`;
   const atLimit = overflow === 'drop-head' ? 'drops its oldest messages' : 'refuses new messages';
   return [
-    ...(lives.length > 0 ? [expiry] : []),
+    lives.length > 0 ? expiry : 'A message with a time to live of its own still expires.',
     ...(maxLength !== 0 || maxLengthBytes !== 0 ? [`At its length limit, it ${atLimit}.`] : []),
   ];
 }

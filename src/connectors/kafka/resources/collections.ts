@@ -37,6 +37,10 @@ const TOPIC: KindDescription = {
   type: 'Kafka topic',
   role: 'topic',
   linksTo: [],
+  effectOnStored: (name, value) =>
+    name === 'configs.cleanup.policy' && String(value).includes('compact')
+      ? { text: 'keep only the latest record of each key', isLoss: true }
+      : undefined,
   fields: [
     field('name', 'text', 'Letters, digits, dots, underscores and hyphens.', KEY_FIELD),
     field('partitions', 'number', 'The number can only be raised later.', { min: 1, max: PARTITIONS_MAX }),

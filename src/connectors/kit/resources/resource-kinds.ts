@@ -28,6 +28,11 @@ export interface KindDescription {
   readonly hasFullNames?: boolean;
   /** The structures of its definition that the protocol's update replaces as a whole, although a form edits their fields singly. */
   readonly replacedStructures?: readonly string[];
+  /** What a field's new value does to the messages that are already stored, as the end of "It holds 3 messages, and will". */
+  readonly effectOnStored?: (
+    field: string,
+    value: unknown,
+  ) => { readonly text: string; readonly isLoss: boolean } | undefined;
   /** Empty for a kind that only clients create. */
   readonly fields: readonly DefinitionField[];
 }

@@ -96,12 +96,25 @@ const RECEIVING: readonly DefinitionField[] = [
   ),
 ];
 
+const FORWARDED: Readonly<Record<string, string>> = {
+  forwardTo: 'its messages',
+  forwardDeadLetteredMessagesTo: 'its dead letters',
+};
+
+const effectOnStored: NonNullable<KindDescription['effectOnStored']> = (name, target) => {
+  const what = FORWARDED[name];
+  return what === undefined || typeof target !== 'string' || target === ''
+    ? undefined
+    : { text: `forward ${what} to '${target}'`, isLoss: false };
+};
+
 export const DESCRIPTIONS = {
   queue: {
     protocolName,
     type: 'Service Bus queue',
     role: 'queue',
     linksTo: [QUEUE, TOPIC, DEAD_LETTER_QUEUE],
+    effectOnStored,
     fields: [
       NAME,
       ...RECEIVING,
@@ -127,6 +140,7 @@ export const DESCRIPTIONS = {
     type: 'Service Bus subscription',
     role: 'queue',
     linksTo: [QUEUE, TOPIC, DEAD_LETTER_QUEUE],
+    effectOnStored,
     sources: ['subscriptions'],
     fields: [
       TOPIC_NAME,

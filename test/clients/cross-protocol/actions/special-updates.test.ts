@@ -77,6 +77,24 @@ it("warns before a shorter retention, and removes it again as Kafka's client see
   await expect(refusal('kafka-topic', 'kept', { partitions: null })).rejects.toThrow(/^400 .*partitions/);
 });
 
+it('says what compaction and forwarding do to the messages that are stored', async () => {
+  const [topics, queues] = [await connect(kafka), await connect(serviceBus)];
+  for (const name of ['compacted', 'forwarding', 'next'])
+    await (name === 'compacted' ? topics : queues).create(name);
+  await topics.send('compacted', [{ body: 'a', key: 'k' }]);
+  await queues.send('forwarding', [{ body: 'a' }]);
+  expect(
+    await refusal('kafka-topic', 'compacted', { configs: { 'cleanup.policy': 'compact' } }),
+  ).toMatchObject({
+    losesMessages: true,
+    details: expect.arrayContaining(['It holds 1 record, and will keep only the latest record of each key.']),
+  });
+  expect(await refusal('servicebus-queue', 'forwarding', { forwardTo: 'next' })).toMatchObject({
+    losesMessages: false,
+    details: expect.arrayContaining(["It holds 1 message, and will forward its messages to 'next'."]),
+  });
+});
+
 it("turns forwarding and a time to live off, as Azure's SDK sees it", async () => {
   const client = await connect(serviceBus);
   await client.create('sink');
