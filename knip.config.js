@@ -4,6 +4,7 @@ export default {
     'src/app/main.ts',
     'src/app/index.ts',
     'src/app/testing/{index,thread}.ts',
+    'src/transport/net/threads/thread.ts',
     // The images' scripts import these from dist/.
     'src/app/health-check.ts',
     'src/connectors/kafka/tools/run-tool.ts',

@@ -18,6 +18,9 @@ const ENTRIES = {
   'app/kafka-tool': 'connectors/kafka/tools/run-tool',
 };
 
+/** Each I/O thread has its own copy of what it loads, so its program shares no chunk with the broker. */
+const IO_THREAD = 'transport/net/threads/thread';
+
 /** The libraries that a start loads. All others are loaded from node_modules or dist/vendor when they are first used. */
 const BUNDLED_LIBRARIES = /^(@bufbuild\/protobuf|commander|fastest-levenshtein|pino|valibot)(\/|$)/;
 
@@ -115,29 +118,42 @@ const requireNodeModules = {
   },
 };
 
-let chunks;
-const { output } = await build({
-  input: Object.fromEntries(Object.entries(ENTRIES).map(([name, source]) => [name, fileOf(source)])),
+const INPUT_OPTIONS = {
   cwd: src,
   tsconfig: false,
   transform: { typescript: { onlyRemoveTypeImports: true } },
   platform: 'node',
+  plugins: [keepLocations, requireNodeModules],
+};
+const OUTPUT_OPTIONS = {
+  keepNames: true,
+  comments: false,
+  // One character outside Latin-1 would make V8 keep two bytes for each character of the chunk.
+  minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
+};
+
+let chunks;
+const { output } = await build({
+  ...INPUT_OPTIONS,
+  input: Object.fromEntries(Object.entries(ENTRIES).map(([name, source]) => [name, fileOf(source)])),
   external: (name, importer) =>
     /^[@a-z][^:]*$/.test(name) && !isLibrary(importer) && !BUNDLED_LIBRARIES.test(name),
-  plugins: [keepLocations, requireNodeModules],
   preserveEntrySignatures: 'allow-extension',
   output: {
+    ...OUTPUT_OPTIONS,
     dir: dist,
     chunkFileNames: 'bundle/[name].js',
-    keepNames: true,
-    comments: false,
-    // One character outside Latin-1 would make V8 keep two bytes for each character of the chunk.
-    minify: { compress: false, mangle: false, codegen: { removeWhitespace: false, asciiOnly: true } },
     codeSplitting: {
       includeDependenciesRecursively: false,
       groups: [{ debugName: 'start', name: (file, graph) => (chunks ??= startChunks(graph)).get(file) }],
     },
   },
+});
+
+await build({
+  ...INPUT_OPTIONS,
+  input: fileOf(IO_THREAD),
+  output: { ...OUTPUT_OPTIONS, file: join(dist, `${IO_THREAD}.js`) },
 });
 
 writeFileSync(

@@ -97,6 +97,7 @@ const PARTS: Readonly<Record<string, (args: readonly string[]) => Promise<Counts
   programs: (args) => runScript('test.ts', ['extended', ...args]),
   seeds: (args) => runScaled(false, args),
   cluster: (args) => runScript('test-cluster.ts', ['--short', ...args]),
+  threads: (args) => runScript('test-threads.ts', args),
   arm64: (args) => runScript('test-arm64.ts', args),
   azure: (args) => runScript('../test/system/other-languages/service-bus/vendor/run.ts', ['go', ...args]),
   simulations: (args) => runScaled(true, args),
@@ -137,7 +138,7 @@ async function inTurn(...names: readonly string[]): Promise<void> {
 }
 
 // The upgrades come first, so that a run that is stopped has their result.
-await inTurn('upgrade', 'programs', 'seeds');
+await inTurn('upgrade', 'programs', 'seeds', 'threads');
 // These parts often wait, or use only one core.
 await Promise.all([
   inTurn('cluster', 'examples'),

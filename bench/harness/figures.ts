@@ -19,6 +19,13 @@ export const FIGURES = {
     unit: 'µs',
     of: (phase: Phase) => ((phase.threadCores?.main ?? Number.NaN) / phase.perSecond) * 1e6,
   },
+  /** The rate at which the busiest thread would fill a core, if a message cost every thread the same there. */
+  threadLimit: {
+    title: 'estimated rate with a core for each thread',
+    unit: 'msg/s',
+    of: ({ perSecond, threadCores }: Phase) =>
+      threadCores ? perSecond / Math.max(threadCores.main, ...threadCores.others) : Number.NaN,
+  },
   p50: { title: 'p50 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p50 ?? Number.NaN },
   p99: { title: 'p99 latency', unit: 'ms', of: (phase: Phase) => phase.latencyMs?.p99 ?? Number.NaN },
   memory: { title: 'peak memory', unit: 'MiB', of: (phase: Phase) => phase.peakMiB ?? Number.NaN },

@@ -20,7 +20,9 @@ export interface BenchOptions {
   readonly timeLimit: number;
   /** A factor for the number of records in the Kafka rows, and of a cluster's definitions. */
   readonly scale: number;
-  /** The folder for the CPU profiles of the rows in the shape of production. */
+  /** The rows in the shape of production also measure Polymq with this many I/O threads, unless it is 0. */
+  readonly ioThreads: number;
+  /** The folder for the CPU profiles of those rows. */
   readonly profile: string | undefined;
   readonly quick: boolean;
   /** Measure only the rows that open the performance page. */
@@ -76,6 +78,7 @@ export const HELP = `npm run bench -- [options]
   --time-limit N       further rounds follow for up to N seconds, until every ratio's confidence interval is
                        within 10 % (default ${FULL.timeLimit}; ${QUICK.timeLimit} with --quick)
   --scale N            multiplies the number of records in the Kafka rows, and of a cluster's definitions (default 1)
+  --io-threads N       the production rows also measure Polymq with N I/O threads (default 0: only without)
   --profile DIR        record each server with perf while a production row runs at its full rate
   --publish            write the results into the manual; with --headline, also the chart and the README
   --publish-from LIST  do that with these files from bench/results, without measuring
@@ -96,6 +99,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
       'time-limit': { type: 'string' },
       agree: { type: 'string', default: '' },
       scale: { type: 'string', default: '1' },
+      'io-threads': { type: 'string', default: '0' },
       profile: { type: 'string' },
       quick: { type: 'boolean', default: false },
       headline: { type: 'boolean', default: false },
@@ -117,6 +121,7 @@ export function parseOptions(args: readonly string[]): BenchOptions {
     runs: positive('--runs', values.runs ?? defaults.runs),
     timeLimit: positive('--time-limit', values['time-limit'] ?? defaults.timeLimit),
     scale: positive('--scale', values.scale),
+    ioThreads: count('--io-threads', values['io-threads']),
     profile: values.profile,
     quick: values.quick,
     headline: values.headline,
@@ -134,7 +139,7 @@ export function selected(options: BenchOptions, id: string): boolean {
 
 /** The command that repeats a run. Folders of this machine are replaced or left out. */
 export function commandOf(options: BenchOptions): string {
-  const { quick, headline, only, peers, seconds, runs, timeLimit, scale, baseline } = options;
+  const { quick, headline, only, peers, seconds, runs, timeLimit, scale, ioThreads, baseline } = options;
   const mode = headline ? ['--headline'] : quick ? ['--quick'] : [];
   const usual = parseOptions(mode);
   const flags = [
@@ -145,6 +150,7 @@ export function commandOf(options: BenchOptions): string {
     runs !== usual.runs && `--runs ${String(runs)}`,
     timeLimit !== usual.timeLimit && `--time-limit ${String(timeLimit)}`,
     scale !== usual.scale && `--scale ${String(scale)}`,
+    ioThreads !== usual.ioThreads && `--io-threads ${String(ioThreads)}`,
     options.profile !== undefined && '--profile ../profiles',
     baseline !== undefined && '--baseline ../baseline',
   ].filter((flag) => flag !== false);
@@ -159,6 +165,11 @@ function positive(name: string, text: string): number {
   const value = Number(text);
   if (!(value > 0)) throw new Error(`${name} takes a number above 0, not ${text}`);
   return value;
+}
+
+function count(name: string, text: string): number {
+  if (!/^\d+$/.test(text)) throw new Error(`${name} takes a whole number, not ${text}`);
+  return Number(text);
 }
 
 function builtCheckout(name: string, folder: string | undefined): string | undefined {

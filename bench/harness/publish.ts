@@ -30,6 +30,7 @@ const PEER_TITLES: Readonly<Record<string, string>> = {
   'kafka-sync': 'Kafka with sync',
   'own-amqp': 'Polymq’s AMQP 0-9-1',
   'own-sns': 'Polymq’s SNS',
+  'no-threads': 'No I/O threads',
   'one-node': 'One node',
   release: 'The last release',
   mosquitto: 'Mosquitto',

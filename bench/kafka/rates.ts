@@ -40,7 +40,7 @@ export const PLAIN: Workload = {
 export const WITH_TLS: Workload = {
   title: '1 KiB with TLS',
   load: PLAIN.load,
-  servers: [securedPolymq(false), securedKafka(USER, PREFIX)],
+  servers: [securedPolymq('polymq', 0, false), securedKafka(USER, PREFIX)],
 };
 
 export const SMALL_LZ4: Workload = {

@@ -2,14 +2,15 @@ import type { Column } from '../harness/comparison.ts';
 import { contendersOf } from '../harness/contenders.ts';
 import { FIGURES } from '../harness/figures.ts';
 import type { BenchOptions } from '../harness/options.ts';
-import { type Measurement } from '../harness/report.ts';
+import { BASELINE, type Measurement } from '../harness/report.ts';
 import type { RealMeasure } from '../real/measures.ts';
 import { securedKafka } from '../server/kafka.ts';
 import { securedMosquitto } from '../server/mosquitto.ts';
 import { securedRabbitmq } from '../server/rabbitmq.ts';
 import type { Contender } from '../server/server.ts';
-import { securedPolymq } from './polymq.ts';
+import { describeThreads, securedPolymq, WITH_THREADS, WITHOUT_THREADS } from './polymq.ts';
 import { FIXED_RATE, MQTT_ROOT, PREFIX, USER } from './shape.ts';
+import { measureThreadShares } from './thread-shares.ts';
 import { compareInShape, PHASES, type Shape } from './turns.ts';
 
 interface Workload extends Pick<Shape, 'protocol' | 'listener'> {
@@ -38,33 +39,56 @@ const TRAFFIC: readonly Shown[] = [
   { figure: 'p99', phase: PHASES.fixedRate, title: `p99 latency at ${String(FIXED_RATE)} msg/s` },
   { figure: 'memory', phase: PHASES.fullRate },
 ];
+const ESTIMATE: Shown = { figure: 'threadLimit', phase: PHASES.fullRate };
 const LOGINS: readonly Shown[] = [
   { figure: 'time', phase: 0, title: 'time to let all clients in' },
   { figure: 'cpu', phase: 0, title: 'server CPU time of a login' },
 ];
 
 /** Rows with TLS, logins and 1,000 connections. */
-export const PRODUCTION_MEASURES: readonly RealMeasure[] = WORKLOADS.map((workload): RealMeasure => ({
-  id: `production-${workload.protocol}`,
-  slow: true,
-  run: (id, options) => measureWorkload(id, workload, options),
-}));
+export const PRODUCTION_MEASURES: readonly RealMeasure[] = [
+  ...WORKLOADS.map((workload): RealMeasure => ({
+    id: `production-${workload.protocol}`,
+    slow: true,
+    run: (id, options) => measureWorkload(id, workload, options),
+  })),
+  { id: 'production-threads', slow: true, run: measureThreadShares },
+];
 
 function measureWorkload(id: string, workload: Workload, options: BenchOptions): Promise<Measurement> {
   const { peer } = workload;
-  const ours = securedPolymq(options.profile !== undefined);
-  const contenders = contendersOf(ours, peer ? [peer] : [], options);
-  const columns = columnsOf(TRAFFIC, workload);
-  const loginColumns = columnsOf(LOGINS, workload);
+  const { ioThreads } = options;
+  const isProfiled = options.profile !== undefined;
+  const contenders = contendersOf(securedPolymq(WITHOUT_THREADS, 0, isProfiled), peer ? [peer] : [], options);
+  if (ioThreads > 0) contenders.push(securedPolymq(WITH_THREADS, ioThreads, isProfiled));
+  const columns = [
+    ...ownColumns(TRAFFIC, workload),
+    ...threadColumns([...TRAFFIC, ESTIMATE], workload, ioThreads),
+  ];
+  const loginColumns = [...ownColumns(LOGINS, workload), ...threadColumns(LOGINS, workload, ioThreads)];
   return compareInShape({ ...workload, id, columns, loginColumns, contenders }, options);
 }
 
-function columnsOf(shown: readonly Shown[], { title: subject, peer }: Workload): Column[] {
-  return shown.map(({ figure, phase, title = FIGURES[figure].title }) => ({
-    measure: `${subject} with TLS, 1,000 clients, ${title}`,
-    figure,
-    phase,
+function ownColumns(shown: readonly Shown[], { title, peer }: Workload): Column[] {
+  return shown.map((one) => ({
+    ...columnOf(`${title} with TLS, 1,000 clients`, one),
     // A peer has no main thread.
-    against: peer && figure !== 'mainCpu' ? { [peer.name]: undefined } : {},
+    against: peer && one.figure !== 'mainCpu' ? { [peer.name]: undefined } : {},
   }));
+}
+
+function threadColumns(shown: readonly Shown[], { title }: Workload, ioThreads: number): Column[] {
+  if (ioThreads === 0) return [];
+  return shown.map((one) => ({
+    ...columnOf(`${title} with TLS, 1,000 clients, ${describeThreads(ioThreads)}`, one),
+    ours: WITH_THREADS,
+    against: { [WITHOUT_THREADS]: undefined, [BASELINE]: undefined },
+  }));
+}
+
+function columnOf(
+  subject: string,
+  { figure, phase, title = FIGURES[figure].title }: Shown,
+): Omit<Column, 'against'> {
+  return { measure: `${subject}, ${title}`, figure, phase };
 }

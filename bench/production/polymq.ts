@@ -4,6 +4,10 @@ import { KAFKA_SETTINGS, polymq, polymqLaunch, SERVE_ALL } from '../server/polym
 import { launch, type Contender } from '../server/server.ts';
 import { CLIENTS, MQTT_ROOT, PREFIX, USER } from './shape.ts';
 
+/** The names of the two servers that are compared with each other. */
+export const WITHOUT_THREADS = 'no-threads';
+export const WITH_THREADS = 'io-threads';
+
 const CHANNELS = ['amqp.default.', 'sqs.', 'gcp.', 'gcp.sub.', 'kafka.', 'kafka.~group.'].map(
   (kind) => `${kind}${PREFIX}*`,
 );
@@ -13,12 +17,17 @@ const CONNECTIONS_MAX = String(2 * CLIENTS);
 /** These flags make V8 write the names of its compiled functions to /tmp/perf-PID.map. */
 const PERF_FLAGS = '--perf-basic-prof --interpreted-frames-native-stack';
 
+export function describeThreads(count: number): string {
+  return count === 1 ? '1 I/O thread' : `${String(count)} I/O threads`;
+}
+
 /** Polymq with the guards of `polymq secure`, and a user who is no administrator. */
-export function securedPolymq(isProfiled: boolean): Contender {
+export function securedPolymq(name: string, ioThreads: number, isProfiled: boolean): Contender {
   const start: Contender['start'] = (main = productMain(), node = process.execPath) => {
     const { certificate, key } = certificateFiles();
     const settings = {
       ...KAFKA_SETTINGS,
+      IO_THREADS: String(ioThreads),
       SECURITY_CERT_FILENAME: certificate,
       SECURITY_KEY_FILENAME: key,
       SECURITY_AUDIT_LOG: 'true',
@@ -35,5 +44,5 @@ export function securedPolymq(isProfiled: boolean): Contender {
     };
     return launch({ ...polymqLaunch(main, SERVE_ALL, settings), command: node });
   };
-  return { ...polymq, start };
+  return { ...polymq, name, start };
 }

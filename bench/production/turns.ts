@@ -18,7 +18,7 @@ import type { Answers, ProtocolName, Step } from './worker.ts';
 export const PHASES = { fullRate: 0, fixedRate: 1 } as const;
 
 /** Each message has its own calls, so Node.js needs longer than usual to compile them. */
-const WARM_UP_SECONDS = 6;
+export const WARM_UP_SECONDS = 6;
 /** One message from each publisher. */
 const FIXED_RATE_SECONDS = 1;
 /** perf needs seconds to start, so it waits for a command and reports when it records. */
@@ -88,13 +88,13 @@ export function compareInShape(shape: Shape, options: BenchOptions): Promise<Mea
   });
 }
 
-function withWorker<T>(work: (client: ClientProcess) => Promise<T>): Promise<T> {
+export function withWorker<T>(work: (client: ClientProcess) => Promise<T>): Promise<T> {
   const args = [...PRODUCT_FLAGS, benchModule('production/worker.ts')];
   return withClient({ command: process.execPath, args, core: GENERATOR_CORE }, work);
 }
 
 /** Returns a function that runs a step of the worker against one server. */
-function askerOf(
+export function askerOf(
   client: ClientProcess,
   { protocol, listener }: Pick<Shape, 'protocol' | 'listener'>,
   { pid, ports }: Server,

@@ -6,7 +6,7 @@ import type { Journal, JournalStats } from '../core/ports/journal.ts';
 import type { ClusterSource } from './cluster-status.ts';
 import { memoryMetrics } from './memory-report.ts';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.ts';
-import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
+import { clusterMetrics, ioThreadMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
 import { QueueMetrics, type QueueSources } from './queue-metrics.ts';
 import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.ts';
 import type { SecurityStats } from './security/security.ts';
@@ -27,6 +27,8 @@ export interface MetricsSources extends QueueSources {
   readonly certificates?: CertificateExpiry | undefined;
   readonly version: string;
   readonly memory?: MemoryAccount;
+  /** The open connections of each I/O thread. */
+  readonly threadConnections?: () => readonly number[];
   readonly storageQuotas?: StorageQuotas | undefined;
   /** The keys of the settings whose changes wait for a restart. */
   readonly restartNeeded?: () => readonly string[];
@@ -49,7 +51,7 @@ export function createMetrics(sources: MetricsSources): Metrics {
   let statuses: readonly NamedStatus[] = [];
   brokerMetrics(metrics, stats);
   if (sources.memory !== undefined) memoryMetrics(metrics, sources.memory);
-  metrics.gauge('io_thread_connections', 'Has no series, because there are no I/O threads.', () => []);
+  ioThreadMetrics(metrics, () => sources.threadConnections?.() ?? []);
   metrics.counter('messages_dropped_total', 'Messages that the broker discarded, by reason.', () =>
     Array.from(sources.drops ?? [], ([reason, value]) => ({ labels: { reason }, value })),
   );

@@ -14,6 +14,12 @@ export function watchEventLoop(): ELDHistogram {
   return delay;
 }
 
+export function ioThreadMetrics(metrics: MetricSet, connections: () => readonly number[]): void {
+  metrics.gauge('io_thread_connections', 'Open connections of each running I/O thread.', () =>
+    connections().map((value, i) => ({ labels: { thread: String(i + 1) }, value })),
+  );
+}
+
 export function clusterMetrics(metrics: MetricSet, status: () => ClusterStatus): void {
   metrics.gauge('cluster_members', 'Number of cluster nodes, by role.', () =>
     ['owner', 'standby', 'loading', 'gateway', 'draining', 'unknown'].map((role) => ({

@@ -1,13 +1,14 @@
 import type { ClusterStatus } from './cluster-status.ts';
 import { METRICS_CONTENT_TYPE, MetricSet } from './metric-set.ts';
 import type { Metrics } from './metrics.ts';
-import { clusterMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
+import { clusterMetrics, ioThreadMetrics, processMetrics, watchEventLoop } from './node-metrics.ts';
 import { certificateMetrics, type CertificateExpiry } from './security/certificate-expiry.ts';
 
 export interface StandbyMetricsSources {
   readonly cluster: () => ClusterStatus;
   /** Forwarded connections: those that are open, all since the start, and those that found no leader. */
   readonly forwarded: () => { readonly open: number; readonly total: number; readonly refused: number };
+  readonly threadConnections: () => readonly number[];
   readonly certificates?: CertificateExpiry | undefined;
   readonly version: string;
 }
@@ -16,6 +17,7 @@ export interface StandbyMetricsSources {
 export function createStandbyMetrics({
   cluster,
   forwarded,
+  threadConnections,
   certificates,
   version,
 }: StandbyMetricsSources): Metrics {
@@ -37,6 +39,7 @@ export function createStandbyMetrics({
     'Connections that this node closed because it found no leader in time.',
     () => forwarded().refused,
   );
+  ioThreadMetrics(metrics, threadConnections);
   certificateMetrics(metrics, certificates);
   processMetrics(metrics, delay, version);
   return { contentType: METRICS_CONTENT_TYPE, render: () => metrics.render(), stop: () => delay.disable() };

@@ -61,8 +61,7 @@ async function openSender(broker: RunningBroker, sender: HastySender, authority:
         await relay.read();
       }
       expect(handled()).toBeLessThan(MESSAGES);
-      relay.end(ending);
-      for (let turns = 0; turns < 10; turns++) await new Promise(setImmediate);
+      await relay.end(ending);
     },
   };
 }

@@ -42,9 +42,11 @@ describe("the benchmark's rows in the shape of production", () => {
     expect(() => fleet.endTurn()).toThrow(/repeated/);
   });
 
-  it("report the main thread's CPU time apart", () => {
-    const threadCores = { main: 0.25, others: [0.5, 0.125] };
+  it.each([
+    [{ main: 0.25, others: [0.125] }, 250, 4000],
+    [{ main: 0.25, others: [0.5, 0.125] }, 250, 2000],
+  ])('estimate the rate from the busiest of the threads %j', (threadCores, mainMicros, rate) => {
     const phase = { ...timedRun('full rate', 1000).phases[0]!, perSecond: 1000, threadCores };
-    expect(FIGURES.mainCpu.of(phase)).toBe(250);
+    expect([FIGURES.mainCpu.of(phase), FIGURES.threadLimit.of(phase)]).toEqual([mainMicros, rate]);
   });
 });

@@ -37,6 +37,8 @@ it("the listeners of a client's connection are added with eventsOf, which runs t
     // An object of its own, whose events come from a scoped listener.
     'connectors/native/cloud-events/endpoints.ts',
     'transport/net/connection-scope.ts',
+    // An I/O thread has no scopes. An error there ends only that thread.
+    'transport/net/threads/served-socket.ts',
     'transport/outgoing/http-client.ts',
   ]);
 });
@@ -50,5 +52,8 @@ it('output for clients goes through writeOutput, which charges it', () => {
     'transport/grpc/call.ts',
     'transport/grpc/plain-request.ts',
     'transport/net/socket-memory.ts',
+    // An I/O thread writes what the main thread has charged.
+    'transport/net/threads/served-socket.ts',
+    'transport/net/threads/thread.ts',
   ]);
 });

@@ -178,6 +178,7 @@ export class Membership {
     this.#standby ??= new StandbyListeners({
       config,
       tls: serving.security.tls,
+      threads: serving.threads,
       certificates: serving.certificates,
       connections,
       ownConnectors: this.#ownConnectors.promise,

@@ -23,6 +23,7 @@ import type { CertificateExpiry } from '../../ops/security/certificate-expiry.ts
 import type { Security } from '../../ops/security/security.ts';
 import type { TestApi } from '../../ops/test-api/test-api.ts';
 import type { Traces } from '../../ops/trace/traces.ts';
+import type { IoThreads } from '../../transport/net/threads/io-threads.ts';
 import { DASHBOARD } from '../dashboard.ts';
 import type { InstanceParts } from '../instance.ts';
 import { VERSION } from '../version.ts';
@@ -50,6 +51,7 @@ interface ServingNode {
   readonly backups: Backups;
   readonly declarations: DeclarationHost;
   readonly memory: MemoryAccount;
+  readonly threads: IoThreads;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
   readonly clock: Clock;
@@ -144,6 +146,7 @@ function metricsSources({ node, routes, sources, configWatch }: ApiPortParts): A
     security: () => node.security.stats(),
     certificates: node.certificates,
     memory: node.memory,
+    threadConnections: () => node.threads.connections,
     storageQuotas: node.storageQuotas,
     restartNeeded: () => configWatch?.restartNeeded ?? [],
     drops: node.events.drops,

@@ -24,6 +24,8 @@ import type { TestApi } from '../../ops/test-api/test-api.ts';
 import { Tracer } from '../../ops/trace/tracer.ts';
 import { Traces } from '../../ops/trace/traces.ts';
 import type { Faults } from '../../core/faults/faults.ts';
+import { IoThreads } from '../../transport/net/threads/io-threads.ts';
+import { automaticThreadCount } from '../../transport/net/threads/thread-count.ts';
 import { memoryLimits } from '../core-limits.ts';
 import { createApiPort, type ApiSources } from './api-port.ts';
 import { CHANNELS, enabledConnectors, isShared, openResources, runsOnController } from './connectors.ts';
@@ -65,6 +67,7 @@ export class Serving {
   readonly traces: Traces;
   readonly backups: Backups;
   readonly memory: MemoryAccount;
+  readonly threads: IoThreads;
   readonly certificates: CertificateExpiry;
   readonly strict: StrictMode;
   readonly declarations: DeclarationHost;
@@ -125,6 +128,12 @@ export class Serving {
       memoryLimits(parts.config),
       parts.log.child({ component: 'memory' }),
     );
+    this.threads = new IoThreads({
+      count: parts.config.io.threads,
+      automaticCount: automaticThreadCount,
+      memoryBytes: this.memory.limits.connections,
+      log: parts.log.child({ component: 'io' }),
+    });
   }
 
   get security(): Security {
@@ -202,6 +211,7 @@ export class Serving {
         this.certificates.stop();
         this.#storage?.stop();
         this.#security?.stop();
+        await this.threads.stop();
       },
     };
   }
@@ -318,6 +328,7 @@ export class Serving {
       credentialsOf: this.#credentials.listOf.bind(this.#credentials),
       identity,
       tls,
+      threads: this.threads,
       guestsOf: (listener: string) =>
         portGuests(config, listener, this.#running, {
           identity,

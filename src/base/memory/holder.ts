@@ -1,7 +1,10 @@
 import { OutputProgress, type OutputPosition } from './output-progress.ts';
 
-/** What a connection is charged for, besides its unsent output. `loading` is messages that are being read from the store for it. */
-export type Charge = 'loading' | 'unstored' | 'unsettled' | 'transactions';
+/**
+ * What a connection is charged for, besides its unsent output. `loading` is messages that are being read from the store for it, and
+ * `readAhead` is input that an I/O thread has read while the connection is paused.
+ */
+export type Charge = 'loading' | 'readAhead' | 'unstored' | 'unsettled' | 'transactions';
 
 /** What a message that a connection holds is charged besides its content. */
 export const HELD_MESSAGE_BYTES = 512;
@@ -49,7 +52,13 @@ export class Holder {
   id = '';
   /** Absent for work that has no connection on this node, and after the close, because traces may keep the holder. */
   line: Line | undefined;
-  readonly charges: Record<Charge, number> = { loading: 0, unstored: 0, unsettled: 0, transactions: 0 };
+  readonly charges: Record<Charge, number> = {
+    loading: 0,
+    readAhead: 0,
+    unstored: 0,
+    unsettled: 0,
+    transactions: 0,
+  };
   readonly output: OutputProgress;
   outputBytes = 0;
   /** Messages that it got since the last audit. By the next one they are output, or have been sent. */
@@ -71,8 +80,10 @@ export class Holder {
   }
 
   get bytes(): number {
-    const { loading, unstored, unsettled, transactions } = this.charges;
-    return this.outputBytes + this.dispatchedBytes + loading + unstored + unsettled + transactions;
+    const { loading, readAhead, unstored, unsettled, transactions } = this.charges;
+    return (
+      this.outputBytes + this.dispatchedBytes + loading + readAhead + unstored + unsettled + transactions
+    );
   }
 
   get isOpen(): boolean {

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { IoThreads } from '../../transport/net/threads/io-threads.ts';
 import type { DrainablePeer } from '../../transport/net/consumers-first.ts';
 import type { MemoryAccount } from '../../base/memory/account.ts';
 import type { ClusterNodes } from './cluster-nodes.ts';
@@ -152,6 +153,8 @@ export interface ConnectorContext {
   readonly credentials: CredentialList;
   /** Absent: listeners do not use TLS. */
   readonly tls: TlsSource | undefined;
+  /** Absent: the main thread serves all sockets. */
+  readonly threads?: IoThreads | undefined;
   /** The other connectors that take connections on the listener of that name.  */
   readonly guestsOf?: ((listener: string) => readonly PortGuest[]) | undefined;
   /** Memory for request bodies that are being received, shared by all ports. */

@@ -1,5 +1,6 @@
 import * as v from 'valibot';
-import { wholeSetting } from '../../input/schemas/settings.ts';
+import { inDev, wholeSetting } from '../../input/schemas/settings.ts';
+import { whole } from '../../input/schemas/shapes.ts';
 
 const IO_THREADS_MAX = 16;
 
@@ -24,9 +25,14 @@ export const connectionSettings = v.object({
 });
 
 export const ioSettings = v.object({
-  threads: wholeSetting(
-    [0, IO_THREADS_MAX],
+  threads: inDev(
+    v.pipe(
+      v.optional(whole(0, IO_THREADS_MAX)),
+      v.description(
+        'Threads that encrypt and move bytes for the main thread. 0 turns them off. If it is not set, they start when 128 connections are open: ' +
+          "one for each core beyond two, and at most three. A container's CPU limit counts, and with less than 1 GiB of memory there are fewer.",
+      ),
+    ),
     0,
-    'Has no effect. To use more cores, run [a cluster](cluster.md).',
   ),
 });

@@ -4,6 +4,7 @@ import { isIP, isIPv6, SocketAddress, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { ForwardedSocket } from './forwarded-socket.ts';
 import { isLoopbackHost } from './loopback.ts';
+import { ThreadSocket } from './threads/thread-socket.ts';
 import type { TlsSource } from './tls-gate.ts';
 
 /** A certificate's host names, wildcards and IP addresses, in its own order. */
@@ -51,6 +52,7 @@ export function publicHost(
 /** The name that the client asked for in its TLS handshake (SNI), if the certificate covers it. */
 export function dialledName(socket: Partial<Socket>): string | undefined {
   if (socket instanceof ForwardedSocket) return socket.serverName;
+  if (socket instanceof ThreadSocket) return socket.handshake?.serverName;
   if (!(socket instanceof TLSSocket)) return undefined;
   const { servername } = socket as { servername?: unknown };
   const certificate = socket.getX509Certificate();
@@ -63,7 +65,8 @@ export function dialledName(socket: Partial<Socket>): string | undefined {
  * and Java sends no name without a dot. If the certificate is for neither, the client does not verify it, and `address` will do.
  */
 export function guessDialledHost(socket: Partial<Socket>, address: string): string {
-  const certificate = socket instanceof TLSSocket ? socket.getX509Certificate() : undefined;
+  const hasTls = socket instanceof TLSSocket || socket instanceof ThreadSocket;
+  const certificate = hasTls ? socket.getX509Certificate() : undefined;
   if (certificate === undefined || coversHost(certificate, address)) return address;
   const isUnsent = (host: string, index: number): boolean =>
     isPublic(host) && (isIP(host) !== 0 || (index === 0 && !host.includes('.')));

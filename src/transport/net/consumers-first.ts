@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 import { hasWaitingSlices } from '../../base/slices.ts';
 import { inputOf } from './connection-input.ts';
+import { pollThreadsOf } from './threads/thread-socket.ts';
 
 /** The longest wait for consumers to settle what they hold. No deliveries reach them meanwhile. */
 const SETTLE_MS_MAX = 1_000;
@@ -47,13 +48,19 @@ export async function dismissConsumers(
       bytesRead.set(socket, socket.bytesRead);
     }
     if (waitedMs + POLL_MS > waitMsMax || (consumers.length === 0 && !isBehind)) break;
-    await setTimeout(POLL_MS);
+    await waitForInput(peers);
   }
   beforeClosing?.();
   for (const consumer of consumers) consumer.drain();
   if (consumers.length === 0 || waitedMs === 0) return waitedMs;
-  await setTimeout(POLL_MS);
+  await waitForInput(peers);
   return waitedMs + POLL_MS;
+}
+
+/** An I/O thread that is behind may have a publish whose acknowledgement has already arrived through another thread. */
+async function waitForInput(peers: () => Iterable<readonly [Socket, DrainablePeer]>): Promise<void> {
+  await setTimeout(POLL_MS);
+  await pollThreadsOf(Array.from(peers(), ([socket]) => socket));
 }
 
 function hasBacklog(socket: Socket, bytesReadBefore = -Infinity): boolean {

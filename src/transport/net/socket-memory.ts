@@ -6,6 +6,7 @@ import { findHolder, Holder, linkHolder } from '../../base/memory/holder.ts';
 import { peerAddress } from './client-connection.ts';
 import { paceInput } from './paced-input.ts';
 import { eventsOf, scopeOf } from './connection-scope.ts';
+import { ThreadSocket } from './threads/thread-socket.ts';
 
 type WriteCallback = (error?: Error | null) => void;
 
@@ -21,6 +22,11 @@ export function chargeSocket(socket: Socket, memory: MemoryAccount, id: string):
   (findHolder(socket) ?? openHolder(socket, memory)).id = id;
 }
 
+/** Whether this node has the client's TCP connection. Such a socket no longer reads a chunk once it has reported the write. */
+export function isLocal(socket: Duplex): boolean {
+  return socket instanceof Socket || socket instanceof ThreadSocket;
+}
+
 function openHolder(socket: Socket, memory: MemoryAccount): Holder {
   const holder = new Holder(memory.connections, {
     get peer() {
@@ -31,8 +37,9 @@ function openHolder(socket: Socket, memory: MemoryAccount): Holder {
     destroy: () => void socket.destroy(),
   });
   chargeOutput(socket, holder);
+  if (socket instanceof ThreadSocket) holder.addBuffer(() => socket.copiedBytes);
   // A forwarded socket has a window of its own.
-  if (socket instanceof Socket) paceInput(socket, memory.bulkInput);
+  if (isLocal(socket)) paceInput(socket, memory.bulkInput);
   eventsOf(socket).once('close', () => holder.close());
   return holder;
 }
@@ -104,6 +111,7 @@ export function measureOutput(connection: object | null): void {
 
 /** Only the handle shows progress within one large write. A forwarded socket has none, and counts what it has passed on. */
 function countSentBytes(socket: Socket): number {
+  if (socket instanceof ThreadSocket) return socket.sentBytes;
   const outer = (socket as { _handle?: Handle | null })._handle;
   const handle = outer?._parent ?? outer;
   return handle ? handle.bytesWritten - handle.writeQueueSize : socket.bytesWritten;

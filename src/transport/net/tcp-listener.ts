@@ -10,7 +10,8 @@ import { connectionId, peerAddress, type ClientConnection } from './client-conne
 import { channelsOf, knownConnectionOf, noteAccepted, type ListenerName } from './consumer-connection.ts';
 import { HANDED_OVER, joinedSockets, SHARED_PORT_LIMITS, SharedPort, type PortGuest } from './shared-port.ts';
 import { chargeSocket } from './socket-memory.ts';
-import { TlsGate, type TlsSource } from './tls-gate.ts';
+import type { IoThreads } from './threads/io-threads.ts';
+import { logFailedHandshake, TlsGate, type TlsSource } from './tls-gate.ts';
 import { inputOf } from './connection-input.ts';
 import type { DrainablePeer } from './consumers-first.ts';
 import { LEAVING, type LeavingConnections } from './leaving-connections.ts';
@@ -45,6 +46,8 @@ export interface TcpListenerOptions {
   readonly memory?: MemoryAccount | undefined;
   /** Connections begin with a TLS handshake. `protocols` are offered by ALPN. */
   readonly tls?: { readonly source: TlsSource; readonly protocols: readonly string[] } | undefined;
+  /** Absent: the main thread serves all sockets. */
+  readonly threads?: IoThreads | undefined;
   /** Other connectors that take some of the port's connections, behind its TLS. Those count for their limits instead. */
   readonly guests?: readonly PortGuest[] | undefined;
   /** Sees each connection to the bound port first, behind its TLS. Returns whether it has taken the socket. */
@@ -81,8 +84,7 @@ export class TcpListener {
       this.#gate = new TlsGate({
         ...tls,
         clock: realTime(clock),
-        log,
-        admitted: (socket) => this.#inScope(socket, () => this.#routeOwn(socket)),
+        failed: (failure) => logFailedHandshake({ log, clock: realTime(clock) }, failure),
       });
     }
   }
@@ -116,7 +118,8 @@ export class TcpListener {
   /** Binds the port; rejects when it cannot. Resolves with the bound port. */
   async start(): Promise<number> {
     if (this.#servers.length === 0) {
-      const { host, port, extraPorts = [], keepAlive = false, log } = this.#options;
+      const { host, port, extraPorts = [], keepAlive = false, threads, log } = this.#options;
+      if (threads !== undefined) await threads.start();
       const create = (): Server =>
         createServer({ noDelay: true, keepAlive }, (socket) =>
           this.#inScope(socket, () => this.#onConnection(socket)),
@@ -198,8 +201,14 @@ export class TcpListener {
   #onConnection(socket: Socket): void {
     if (this.#outage === 'refuse') socket.on('error', () => undefined).resetAndDestroy();
     else if (this.#isFull()) this.#refuse(socket);
-    else if (this.#gate !== undefined) this.#gate.admit(socket);
-    else this.#routeOwn(socket);
+    else this.#admitOwn(this.#options.threads?.take(socket, this.#gate) ?? socket);
+  }
+
+  /** An I/O thread and TLS each replace the socket, and the new one needs a scope too. */
+  #admitOwn(socket: Socket): void {
+    const route = (admitted: Socket): void => this.#inScope(admitted, () => this.#routeOwn(admitted));
+    if (this.#gate === undefined) route(socket);
+    else this.#gate.admit(socket, route);
   }
 
   #routeOwn(socket: Socket): void {

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createServer, TLSSocket, type PeerCertificate, type Server as TlsServer } from 'node:tls';
 import type { Clock, Timer } from '../../base/clock.ts';
@@ -7,6 +8,8 @@ import { logRefusal } from '../../base/refusal-log.ts';
 import { ForwardedSocket } from './forwarded-socket.ts';
 import { inputOf } from './connection-input.ts';
 import { eventsOf } from './connection-scope.ts';
+import type { Failure } from './threads/protocol.ts';
+import { ThreadSocket } from './threads/thread-socket.ts';
 
 /** PEM texts. */
 export interface TlsCredentials {
@@ -34,10 +37,19 @@ export interface TlsGateOptions {
   /** Protocols offered by ALPN (RFC 7301), the preferred one first; empty: none. */
   readonly protocols: readonly string[];
   readonly clock: Clock;
-  readonly log: Log;
-  /** Receives a socket after its handshake, or an unencrypted one if those are allowed. */
-  readonly admitted: (socket: Socket) => void;
+  /** The secret of session tickets. Absent: a random one. */
+  readonly ticketKeys?: Uint8Array;
+  readonly failed: (failure: Failure) => void;
 }
+
+/** What an I/O thread needs for a gate that acts like the main thread's, and resumes the same sessions. */
+export interface GateSettings extends Omit<TlsSource, 'onChange'> {
+  readonly protocols: readonly string[];
+  readonly ticketKeys: Uint8Array;
+}
+
+/** Receives a socket after its handshake, or an unencrypted one if those are allowed. */
+type Admitted = (socket: Socket) => void;
 
 /** A peer that has not completed the handshake in this time is disconnected. */
 const HANDSHAKE_MS = 10_000;
@@ -52,19 +64,32 @@ const REFUSALS = new Map<string | undefined, readonly [string, string]>([
   ['ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE', ['SECURITY_CLIENT_CERT', 'the client has no certificate']],
 ]);
 
+export function logFailedHandshake(
+  parts: { readonly log: Log; readonly clock: Clock },
+  failure: Failure,
+): void {
+  parts.log.debug('TLS handshake failed', { error: failure.message });
+  const refusal = REFUSALS.get(failure.code);
+  if (refusal !== undefined) logRefusal(parts, ...refusal);
+}
+
 /** Terminates TLS for a listener: it takes accepted sockets and passes on decrypted ones. */
 export class TlsGate {
+  readonly source: TlsSource;
+  readonly failed: (failure: Failure) => void;
   readonly #options: TlsGateOptions;
   readonly #server: TlsServer;
-  /** The sockets in their handshake. The key is the remote address, because the decrypted socket is a different object. */
-  readonly #pending = new Map<string, Socket>();
+  /** The accepted sockets that are in their handshake. */
+  readonly #pending = new Map<Socket, Admitted>();
   readonly #unsubscribe: () => void;
-  /** Handshakes that failed. */
-  refused = 0;
+  #settings: GateSettings | undefined;
+  #certificate: X509Certificate | undefined;
 
   constructor(options: TlsGateOptions) {
+    const { source, protocols, ticketKeys, failed } = options;
+    this.source = source;
+    this.failed = failed;
     this.#options = options;
-    const { source, protocols, log } = options;
     this.#server = createServer({
       ...contextOf(source.credentials),
       ALPNProtocols: protocols.length === 0 ? undefined : [...protocols],
@@ -73,18 +98,31 @@ export class TlsGate {
         source.credentials.authority !== undefined && source.clientCertificate === 'required',
       handshakeTimeout: HANDSHAKE_MS,
     });
-    this.#server.on('secureConnection', (socket) => {
-      this.#pending.delete(remoteOf(socket));
-      options.admitted(socket);
-    });
+    if (ticketKeys !== undefined) this.#server.setTicketKeys(Buffer.from(ticketKeys));
+    this.#server.on('secureConnection', (socket) => this.#pass(socket));
     this.#server.on('tlsClientError', (error, socket) => {
-      this.refused++;
-      log.debug('TLS handshake failed', { error: error.message });
-      const refusal = REFUSALS.get((error as NodeJS.ErrnoException).code);
-      if (refusal !== undefined) logRefusal(options, ...refusal);
+      failed(error);
       socket.destroy();
     });
-    this.#unsubscribe = source.onChange(() => this.#server.setSecureContext(contextOf(source.credentials)));
+    this.#unsubscribe = source.onChange(() => {
+      // The new context has new ticket keys, so no earlier session can be resumed.
+      this.#server.setSecureContext(contextOf(source.credentials));
+      this.#settings = undefined;
+      this.#certificate = undefined;
+    });
+  }
+
+  /** The same object until the credentials are replaced. */
+  get settings(): GateSettings {
+    const { credentials, clientCertificate, allowPlain, certificateIdentity } = this.source;
+    return (this.#settings ??= {
+      credentials,
+      clientCertificate,
+      allowPlain,
+      certificateIdentity,
+      protocols: this.#options.protocols,
+      ticketKeys: this.#server.getTicketKeys(),
+    });
   }
 
   /** The number of sockets that have not completed the handshake. */
@@ -92,22 +130,31 @@ export class TlsGate {
     return this.#pending.size;
   }
 
-  admit(socket: Socket): void {
-    const remote = remoteOf(socket);
-    this.#pending.set(remote, socket);
-    eventsOf(socket).once('close', () => {
-      if (this.#pending.get(remote) === socket) this.#pending.delete(remote);
-    });
+  admit(socket: Socket, admitted: Admitted): void {
+    this.#pending.set(socket, admitted);
+    eventsOf(socket).once('close', () => this.#pending.delete(socket));
     // Connection resets are normal. The `close` event that follows does the clean-up.
     socket.on('error', () => undefined);
-    if (this.#options.source.allowPlain) this.#detectTls(socket);
+    if (socket instanceof ThreadSocket) {
+      this.#certificate ??= new X509Certificate(this.source.credentials.certificate);
+      socket.awaitHandshake(this.#certificate, () => this.#pass(socket));
+    } else if (this.source.allowPlain) this.#detectTls(socket);
     else this.#server.emit('connection', socket);
   }
 
   /** Destroys the sockets that have not completed the handshake. */
   stop(): void {
     this.#unsubscribe();
-    for (const socket of this.#pending.values()) socket.destroy();
+    for (const socket of this.#pending.keys()) socket.destroy();
+  }
+
+  #pass(socket: Socket): void {
+    // A decrypted socket is a different object, and has the accepted socket as its parent.
+    const accepted = (socket as { _parent?: Socket | null })._parent ?? socket;
+    const admitted = this.#pending.get(accepted);
+    this.#pending.delete(accepted);
+    if (admitted === undefined) socket.destroy();
+    else admitted(socket);
   }
 
   /** Tells TLS from plain text by the first byte. */
@@ -120,22 +167,15 @@ export class TlsGate {
       // The TLS socket takes these bytes from the paused socket's buffer.
       inputOf(socket).set('opening', isTls);
       inputOf(socket).putBack(chunk);
-      if (isTls) {
-        this.#server.emit('connection', socket);
-        return;
-      }
-      this.#pending.delete(remoteOf(socket));
-      this.#options.admitted(socket);
+      if (isTls) this.#server.emit('connection', socket);
+      else this.#pass(socket);
     });
   }
 }
 
-function remoteOf(socket: Socket): string {
-  return `${socket.remoteAddress ?? ''} ${socket.remotePort ?? 0}`;
-}
-
 function contextOf({ certificate, key, authority }: TlsCredentials) {
-  return { cert: certificate, key, ca: authority };
+  // The default context of sessions follows from a thread's arguments, so a session could be resumed on some threads only.
+  return { cert: certificate, key, ca: authority, sessionIdContext: 'polymq' };
 }
 
 /** The same settings for a port that accepts only TLS. */
@@ -153,6 +193,7 @@ export function withoutPlain(source: TlsSource): TlsSource {
 
 /** Whether the client speaks TLS, to this node or to the one that forwarded it. */
 export function isSecure(socket: Socket): boolean {
+  if (socket instanceof ThreadSocket) return socket.encrypted;
   return socket instanceof TLSSocket || (socket instanceof ForwardedSocket && socket.secure);
 }
 
@@ -160,6 +201,7 @@ export function isSecure(socket: Socket): boolean {
 export function peerNameOf(socket: Socket, source: TlsSource | undefined): string | undefined {
   if (source?.certificateIdentity !== true) return undefined;
   if (socket instanceof ForwardedSocket) return socket.certificateName;
+  if (socket instanceof ThreadSocket) return socket.handshake?.certificateName;
   if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
   // Some versions of Node.js call a resumed session authorized although it had no certificate.
   const name: unknown = (socket.getPeerCertificate() as Partial<PeerCertificate>).subject?.CN;

@@ -11,6 +11,8 @@ import { ManualClock } from '../../../src/base/clock.ts';
 import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { pollThreadsOf } from '../../../src/transport/net/threads/thread-socket.ts';
+import { watchThreadSockets } from '../../support/broker/thread-sockets.ts';
 import { ANSWER_HOLD_MS } from '../../../src/transport/publishes/held-answers.ts';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.ts';
 import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.ts';
@@ -161,6 +163,7 @@ const isAnswerHeld = ({ causes }: Refusal): boolean =>
 
 async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const journal = new MemoryJournal();
+  const threadSockets = watchThreadSockets();
   const clock = isAnswerHeld(refusal) ? new ManualClock(Date.now()) : undefined;
   const endHold = (): void => clock?.advance(ANSWER_HOLD_MS);
   const { server, revokeWriteRight } = await start(journal, refusal.config, clock);
@@ -176,7 +179,8 @@ async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const refuse = vi.spyOn(RecordedPublish.prototype, 'refuse');
   await refusal.begin?.(stage);
   await Promise.all(runs.map((run) => forward(run, refusal, timing, endHold)));
-  for (let turn = 0; turn < TURNS_TO_READ; turn++) await nextTurn();
+  for (let turn = 0; turn < TURNS_TO_READ; turn++)
+    await Promise.all([nextTurn(), pollThreadsOf(threadSockets())]);
   await refusal.end?.(stage);
 
   const { server: after } =

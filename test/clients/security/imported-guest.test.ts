@@ -32,6 +32,8 @@ it.each([
       connectors: ['amqp'],
       alone: true,
       config: {
+        // `pretendRemote` changes only the sockets of this thread.
+        io: { threads: 0 },
         connectors: {
           amqp: { managementEnable: true, managementPort: 0, guestLoopbackOnly, inlineDefinitions },
         },

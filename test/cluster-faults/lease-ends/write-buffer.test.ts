@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { WebSocket } from 'ws';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { amqp } from '../../support/uniform-clients/amqp.ts';
@@ -15,6 +15,7 @@ import { stomp, stompWs } from '../../support/uniform-clients/stomp.ts';
 import type { BrokerNode } from '../../support/deployments/deployment.ts';
 import { until } from '../../support/harness/patience.ts';
 import { urlOf, useServer } from '../../support/broker/server.ts';
+import { watchThreadSockets } from '../../support/broker/thread-sockets.ts';
 import { KafkaWireClient } from '../../support/protocol-helpers/kafka-wire.ts';
 import { ShareMember } from '../../support/kafka/share-member.ts';
 import { SHARE_LIMIT } from './share-limit.ts';
@@ -44,6 +45,9 @@ const accepted: Socket[] = [];
 const onAccepted = (event: unknown) => accepted.push((event as { socket: Socket }).socket);
 beforeAll(() => subscribe('net.server.socket', onAccepted));
 afterAll(() => void unsubscribe('net.server.socket', onAccepted));
+let threadSockets: () => readonly Socket[];
+beforeEach(() => void (threadSockets = watchThreadSockets()));
+const brokerEnds = () => [...accepted, ...threadSockets()];
 
 const cuts: (() => void)[] = [];
 afterEach(() => cuts.splice(0).forEach((cut) => cut()));
@@ -54,7 +58,7 @@ function kept<Client extends { cut(): void }>(client: Client): Client {
 }
 
 function lastSocketOf(listener: string): Socket {
-  return accepted.findLast(({ localPort }) => localPort === endpoint.port(listener))!;
+  return brokerEnds().findLast(({ localPort }) => localPort === endpoint.port(listener))!;
 }
 
 type Counts = Record<'ready' | 'inFlight', number>;
@@ -305,7 +309,7 @@ it('spares the records of a share fetch whose response waits behind another', as
     expect(await member.fetch({ maxWaitMs: 0 })).toMatch(/^0-0/);
     expect(await member.ack(0, 0, 'release')).toBe('NONE');
   }
-  const socket = accepted.find(({ remotePort }) => remotePort === own.localPort)!;
+  const socket = brokerEnds().findLast(({ remotePort }) => remotePort === own.localPort)!;
   socket.cork();
   for (const [, member] of members) {
     const before = socket.writableLength;

@@ -15,6 +15,7 @@ import {
   type BrokerProcess,
   type ProcessOptions,
 } from '../../support/broker/process.ts';
+import { IO_THREADS } from '../../support/harness/switches.ts';
 import type { Variables } from '../drivers/driver.ts';
 import { DRIVERS } from '../drivers/index.ts';
 
@@ -26,6 +27,7 @@ export { DESCRIPTORS };
 export const FREE_PORTS: Variables = {
   POLYMQ_HOST: '127.0.0.1',
   API_PORT: '0',
+  IO_THREADS: String(IO_THREADS),
   ...Object.fromEntries(DRIVERS.flatMap(({ settings = {} }) => Object.entries(settings))),
   ...Object.fromEntries(
     DESCRIPTORS.flatMap((one) => one.listeners(configFrom({}))).map(({ variable }) => [variable, '0']),

@@ -5,6 +5,8 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { onTestFinished } from 'vitest';
 import { createWebSocketStream, WebSocket } from 'ws';
+import { pollThreadsOf, ThreadSocket } from '../../../src/transport/net/threads/thread-socket.ts';
+import { watchThreadSockets } from '../../support/broker/thread-sockets.ts';
 
 export const ENDINGS = ['resets', 'closes', 'half-closes'] as const;
 export type Ending = (typeof ENDINGS)[number];
@@ -26,7 +28,8 @@ export interface Relay {
   readonly brokerEnd: Socket;
   /** Resolves when the broker's end has read everything that the relay has sent. */
   read(): Promise<void>;
-  end(ending: Ending): void;
+  /** Resolves when the broker has had time to notice. */
+  end(ending: Ending): Promise<void>;
 }
 
 async function dial({ port, authority, alpn, webSocketPath }: RelayTarget): Promise<[Socket, Duplex]> {
@@ -46,6 +49,7 @@ export async function startRelay(target: RelayTarget): Promise<Relay> {
   const accepted: Socket[] = [];
   const note = (message: unknown): void => void accepted.push((message as { socket: Socket }).socket);
   subscribe('net.server.socket', note);
+  const threadSockets = watchThreadSockets();
   const [tcp, far] = await dial(target);
   far.on('error', () => undefined);
   const server = createServer({ noDelay: true }, (near) => {
@@ -58,22 +62,26 @@ export async function startRelay(target: RelayTarget): Promise<Relay> {
     server.close();
     tcp.destroy();
   });
-  const find = () => accepted.findLast(({ remotePort }) => remotePort === tcp.localPort);
+  const find = () =>
+    [...accepted, ...threadSockets()].findLast(({ remotePort }) => remotePort === tcp.localPort);
   while (find() === undefined) await new Promise(setImmediate);
   unsubscribe('net.server.socket', note);
   const brokerEnd = find()!;
+  // A thread's socket counts decrypted bytes, and each turn waits for the thread to read.
+  const hasRead = () => brokerEnd instanceof ThreadSocket || brokerEnd.bytesRead >= tcp.bytesWritten;
+  const turn = () => Promise.all([new Promise(setImmediate), pollThreadsOf([brokerEnd])]);
   return {
     port: (server.address() as AddressInfo).port,
     brokerEnd,
     async read() {
       // The bytes pass several streams, each of which takes a turn.
-      for (let quiet = 0; quiet < 5; quiet = brokerEnd.bytesRead >= tcp.bytesWritten ? quiet + 1 : 0)
-        await new Promise(setImmediate);
+      for (let quiet = 0; quiet < 5; quiet = hasRead() ? quiet + 1 : 0) await turn();
     },
-    end(ending) {
+    async end(ending) {
       if (ending === 'resets') tcp.resetAndDestroy();
       else if (ending === 'closes') tcp.destroy();
       else far.end();
+      for (let turns = 0; turns < 10; turns++) await turn();
     },
   };
 }

@@ -77,7 +77,6 @@ export const EXEMPT_SETTINGS: Readonly<Record<string, readonly string[]>> = {
     ...of('NATIVE', 'QUEUES LOGS'),
     ...of('AWS', 'SCHEDULE_GROUPS'),
   ],
-  'It has no effect': settings('', 'IO_THREADS'),
   'It is only reported to clients': [...of('AMQP', 'SERVER_PRODUCT SERVER_CAPABILITIES')],
   'It only says where the store is, how a node reaches it, or which node leads': [
     ...settings('', 'STORE_PATH'),

@@ -106,6 +106,7 @@ const PATCHES = {
         ({ limitBytes }) => limitBytes === Number(process.env.CONNECTIONS_MEMORY_MAX_BYTES) && 'tuning',
       ),
   },
+  'io-threads': { ThreadLink: (prototype) => countCalls(prototype, 'take', () => 'io-threads') },
   pauses: { Slice: forcePauses },
   disk: {
     DiskJournal: noteStoredBytes,

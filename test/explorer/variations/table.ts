@@ -76,6 +76,12 @@ export const VARIATIONS = {
       CONNECTORS_AMQP_MAX_PENDING_BYTES: '65536',
     },
   },
+  'io-threads': {
+    changes: 'broker',
+    share: 0.4,
+    effect: 'connections were served by I/O threads',
+    environment: { IO_THREADS: '2' },
+  },
 } as const satisfies Record<string, Row>;
 
 export type Variation = keyof typeof VARIATIONS;

@@ -87,6 +87,7 @@ describe('the package', () => {
       'app/testing/index.d.ts',
       'app/testing/index.js',
       'app/testing/thread.js',
+      'transport/net/threads/thread.js',
     ]);
   });
 

@@ -1,23 +1,39 @@
 /* A listener without a protocol. The tests act as both its clients and its connector. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
+import type { Worker } from 'node:worker_threads';
 import { expect, onTestFinished } from 'vitest';
 import { SystemClock } from '../../../src/base/clock.ts';
 import { MemoryAccount } from '../../../src/base/memory/account.ts';
 import { TcpListener, type TcpListenerOptions } from '../../../src/transport/net/tcp-listener.ts';
+import { IoThreads } from '../../../src/transport/net/threads/io-threads.ts';
 import { watchedLog } from '../../support/harness/internal-errors.ts';
 
 export const HOST = '127.0.0.1';
+
+/** The threads that start from now on. Ending one is what a crash in it does. */
+export function watchWorkers(): Worker[] {
+  const workers: Worker[] = [];
+  const note = (worker: Worker): void => void workers.push(worker);
+  process.on('worker', note);
+  onTestFinished(() => void process.off('worker', note));
+  return workers;
+}
 
 export function closeOf(socket: Socket): Promise<boolean> {
   return new Promise((resolve) => socket.on('error', () => undefined).once('close', resolve));
 }
 
-export async function startListener(more: Partial<TcpListenerOptions> = {}) {
+export async function startListener(
+  count: number | undefined,
+  more: Partial<TcpListenerOptions> = {},
+  { automaticCount = 0, memoryBytes = Infinity } = {},
+) {
   const lines: string[] = [];
   const note = (message: string): void => void lines.push(message);
   const log = watchedLog({ info: note, warn: note, error: note });
   const clock = new SystemClock();
+  const threads = new IoThreads({ count, automaticCount: () => automaticCount, memoryBytes, log });
   const memory = new MemoryAccount(clock);
   const accepted: Socket[] = [];
   const listener = new TcpListener({
@@ -27,6 +43,7 @@ export async function startListener(more: Partial<TcpListenerOptions> = {}) {
     clock,
     log,
     memory,
+    threads,
     accept(socket) {
       // The gate has put back the first bytes of a plain client.
       if (socket.readableFlowing === true) socket.pause();
@@ -37,12 +54,14 @@ export async function startListener(more: Partial<TcpListenerOptions> = {}) {
   });
   onTestFinished(async () => {
     await listener.stop();
+    await threads.stop();
     memory.stop();
   });
   const port = await listener.start();
   const dial = (): Socket => connect({ host: HOST, port, allowHalfOpen: true });
   return {
     listener,
+    threads,
     memory,
     lines,
     port,

@@ -1,4 +1,4 @@
-// What connectors expect of a listener and its sockets.
+// What connectors expect of a socket. Each test runs on the main thread's own sockets too, which shows that the expectation is Node's.
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
@@ -6,10 +6,11 @@ import { buffer } from 'node:stream/consumers';
 import tls from 'node:tls';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { holderOf } from '../../../src/base/memory/holder.ts';
-import { nextTurn } from '../../../src/base/turn.ts';
 import { dialledName, guessDialledHost } from '../../../src/transport/net/certificate-hosts.ts';
 import { inputOf } from '../../../src/transport/net/connection-input.ts';
 import { writeOutput } from '../../../src/transport/net/socket-memory.ts';
+import { READ_BYTES_MAX, THREAD_LIMITS } from '../../../src/transport/net/threads/protocol.ts';
+import { pollThreadsOf, ThreadSocket } from '../../../src/transport/net/threads/thread-socket.ts';
 import { isSecure, peerNameOf, type TlsSource } from '../../../src/transport/net/tls-gate.ts';
 import { TestAuthority } from '../../support/harness/certificates.ts';
 import { closeOf, expectToCarry, HOST, startListener } from './listener.ts';
@@ -17,8 +18,6 @@ import { closeOf, expectToCarry, HOST, startListener } from './listener.ts';
 const MIB = 2 ** 20;
 /** More than the kernel's buffers of both ends take. */
 const FLOOD_BYTES = 48 * MIB;
-/** What one read of a socket returns. */
-const READ_BYTES_MAX = 64 * 1024;
 
 const authority = await TestAuthority.create();
 const [own, alice] = await Promise.all([authority.server(), authority.client('alice')]);
@@ -50,18 +49,20 @@ function readAll(socket: Socket): Promise<Buffer> {
   return buffer(socket.iterator({ destroyOnReturn: false }));
 }
 
-describe('a listener', () => {
+describe.each([0, 1])('with %i I/O threads', (count) => {
   describe.each(['TCP', 'TLS'])('a %s connection', (kind) => {
     async function start() {
-      const rig = await startListener(kind === 'TLS' ? { tls: tlsOf() } : {});
+      const rig = await startListener(count, kind === 'TLS' ? { tls: tlsOf() } : {});
       return { ...rig, open: () => rig.open(kind === 'TLS' ? dialTls(rig.port) : undefined) };
     }
 
     it('carries writes of every size in order, beside others, and answers after the client has ended', async () => {
       const { open } = await start();
-      const sizes = [MIB / 4, 1, 0, 3 * MIB + 1, 1000];
+      const { writeBytesMax } = THREAD_LIMITS;
+      const sizes = [writeBytesMax, 1, 0, writeBytesMax - 1, 1, 3 * MIB + 1, 1000, writeBytesMax + 1];
       const exchange = async (): Promise<void> => {
         const { client, server } = await open();
+        expect(server instanceof ThreadSocket).toBe(count > 0);
         const chunks = sizes.map((size) => randomBytes(size));
         const whole = Buffer.concat(chunks);
         server.allowHalfOpen = true;
@@ -83,9 +84,9 @@ describe('a listener', () => {
       inputOf(server).set('quota', true);
       client.end(Buffer.alloc(FLOOD_BYTES));
       await expect.poll(() => server.bytesRead).toBeGreaterThan(0);
-      for (let i = 0; i < 50; i++) await nextTurn();
+      for (let i = 0; i < 50; i++) await pollThreadsOf([server]);
       expect(received).toBe(0);
-      expect(server.bytesRead).toBeLessThanOrEqual(3 * READ_BYTES_MAX);
+      expect(server.bytesRead).toBeLessThanOrEqual(THREAD_LIMITS.burstBytesMax + 3 * READ_BYTES_MAX);
       inputOf(server).set('quota', false);
       await closeOf(server);
       expect(received).toBe(FLOOD_BYTES);
@@ -101,11 +102,35 @@ describe('a listener', () => {
         return position;
       });
       await expect.poll(() => holder.line!.sentBytes()).toBeGreaterThan(0);
-      expect(memory.connections.heldBytes).toBe(FLOOD_BYTES + 1);
+      const copiedBytes = count === 0 ? 0 : THREAD_LIMITS.writeBytesMax;
+      expect(memory.connections.heldBytes).toBe(FLOOD_BYTES + 1 + copiedBytes);
       expect([holder.output.hasBegun(first!), holder.output.hasBegun(second!)]).toEqual([true, false]);
       client.resume();
       await expect.poll(() => memory.connections.heldBytes).toBe(0);
       expect(holder.output.hasBegun(second!)).toBe(true);
+    });
+
+    it('keeps what it has read while it was paused, when the client resets it', async () => {
+      const { open, dial } = await startListener(count, kind === 'TLS' ? { tls: tlsOf() } : {});
+      const tcp = dial();
+      const { client, server } = await open(kind === 'TLS' ? dialTls(0, { socket: tcp }) : tcp);
+      server.on('data', () => undefined);
+      inputOf(server).set('quota', true);
+      client.write('last words');
+      await expect.poll(() => server.readableLength).toBeGreaterThan(0);
+      tcp.resetAndDestroy();
+      await closeOf(server);
+      expect(String(Buffer.concat(inputOf(server).takeUnread()))).toBe('last words');
+    });
+
+    it('sends the small writes that precede its close', async () => {
+      const { open, threads } = await start();
+      const { client, server } = await open();
+      for (const word of ['one', 'two', 'three']) server.write(word);
+      server.destroy();
+      const [received] = await Promise.all([readAll(client), threads.stop()]);
+      // On the main thread, TLS keeps the later writes back until the first has ended.
+      expect(String(received)).toMatch(count === 0 && kind === 'TLS' ? /^one/ : /^onetwothree$/);
     });
 
     it('writes its last bytes before it is closed, and reports a reset as a failure', async () => {
@@ -133,7 +158,7 @@ describe('a listener', () => {
 
   it("shows the client's certificate and the dialled name, and tells plain clients apart", async () => {
     const settings = tlsOf({ allowPlain: true });
-    const { open, port, dial } = await startListener({ tls: settings });
+    const { open, port, dial } = await startListener(count, { tls: settings });
     const factsOf = ({ server }: { server: Socket }) => [
       isSecure(server),
       peerNameOf(server, settings.source),
@@ -155,7 +180,7 @@ describe('a listener', () => {
 
   it('finds no name in a resumed session that had no certificate', async () => {
     const settings = tlsOf();
-    const { open, port } = await startListener({ tls: settings });
+    const { open, port } = await startListener(count, { tls: settings });
     const first = dialTls(port);
     const [[session]] = await Promise.all([once(first, 'session'), open(first)]);
     const resumed = dialTls(port, { session });
@@ -163,11 +188,32 @@ describe('a listener', () => {
     expect([resumed.isSessionReused(), peerNameOf(server, settings.source)]).toEqual([true, undefined]);
   });
 
+  it('resumes a session on any thread, until the certificate is replaced', async () => {
+    let changed = (): void => undefined;
+    const settings = tlsOf({ onChange: (listener) => ((changed = listener), () => undefined) });
+    const { open, port } = await startListener(2 * count, { tls: settings });
+    const first = dialTls(port);
+    const [[session], earlier] = await Promise.all([once(first, 'session'), open(first)]);
+    const tryToResume = async (ca: string): Promise<boolean> => {
+      const client = dialTls(port, { session, ca });
+      await Promise.all([open(client), once(client, 'secureConnect')]);
+      return client.isSessionReused();
+    };
+    for (let i = 0; i < 2; i++) expect(await tryToResume(authority.certificate)).toBe(true);
+    const next = await TestAuthority.create('next');
+    Object.assign(settings.source, {
+      credentials: { ...(await next.server()), authority: next.certificate },
+    });
+    changed();
+    for (let i = 0; i < 2; i++) expect(await tryToResume(next.certificate)).toBe(false);
+    await expectToCarry({ ...earlier, server: earlier.server.resume() });
+  });
+
   it("keeps the process's lowest version of TLS, and names the setting that refuses a client", async () => {
     const usual = tls.DEFAULT_MIN_VERSION;
     tls.DEFAULT_MIN_VERSION = 'TLSv1.3';
     onTestFinished(() => void (tls.DEFAULT_MIN_VERSION = usual));
-    const { port, lines } = await startListener({ tls: tlsOf({ clientCertificate: 'required' }) });
+    const { port, lines } = await startListener(count, { tls: tlsOf({ clientCertificate: 'required' }) });
     const older = dialTls(port, { minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' });
     await expect(once(older, 'secureConnect')).rejects.toThrow('protocol version');
     const anonymous = dialTls(port).on('error', () => undefined);
@@ -176,7 +222,7 @@ describe('a listener', () => {
   });
 
   it('counts unfinished handshakes towards the limit, and ends them at a stop', async () => {
-    const { dial, listener } = await startListener({ tls: tlsOf(), connectionsMax: 2 });
+    const { dial, listener } = await startListener(count, { tls: tlsOf(), connectionsMax: 2 });
     const silent = [dial(), dial(), dial()];
     const ends = silent.map((socket) => once(socket.resume(), 'end'));
     await expect.poll(() => listener.refusedConnections).toBe(1);
@@ -186,7 +232,7 @@ describe('a listener', () => {
   });
 
   it('times out, resets clients during an outage, and frees its port while connections stay open', async () => {
-    const { open, dial, listener, port } = await startListener();
+    const { open, dial, listener, port } = await startListener(count);
     await listener.setOutage('refuse');
     await expect(readAll(dial())).rejects.toThrow('ECONNRESET');
     await listener.setOutage(undefined);

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { watchOutput } from '../harness/internal-errors.ts';
 import { inheritedFlags } from '../harness/optimizer.ts';
+import { IO_THREADS } from '../harness/switches.ts';
 import { FREE_HOSTED_PORTS } from './hosted-ports.ts';
 
 const root = join(import.meta.dirname, '../../..');
@@ -81,6 +82,7 @@ export function loopbackEnvironment(folder: string): Readonly<Record<string, str
     CONNECTORS_PUB_SUB_PORT: '0',
     CONNECTORS_AMQP_PORT: '0',
     ...FREE_HOSTED_PORTS,
+    IO_THREADS: String(IO_THREADS),
     STORE_PATH: folder,
     LOG_FORMAT: 'json',
   };

@@ -5,6 +5,7 @@ import { ManualClock } from '../../../src/base/clock.ts';
 import { answerHolderChecksAtOnce } from '../cluster/holder-checks.ts';
 import { clusterUrl, removeCluster, startForwarded } from '../cluster/test-cluster.ts';
 import { temporaryFolder } from '../harness/folder.ts';
+import { IO_THREADS } from '../harness/switches.ts';
 
 export type ConnectorName = 'native' | 'aws' | 'gcp' | 'amqp' | 'kafka' | 'service-bus' | 'mqtt';
 
@@ -29,6 +30,7 @@ export async function startServer(options: ServerOptions = {}): Promise<RunningB
   const base: ConfigOverrides = {
     host: '127.0.0.1',
     api: { port: 0 },
+    io: { threads: IO_THREADS },
     store: { path: folder ?? own?.path ?? '' },
     shutdown: { graceMs: 2_000 },
     grpc: { enable: on('native'), port: 0 },

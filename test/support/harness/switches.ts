@@ -51,3 +51,6 @@ export const WITH_STALLS = POLYMQ_TEST_STALLS === '1';
 
 /** A folder with Terraform's providers. */
 export const TERRAFORM_PROVIDERS = POLYMQ_TEST_TERRAFORM;
+
+/** The I/O threads of a test's broker. Without a number, it would depend on the machine whether a test has any. */
+export const IO_THREADS = numberOf('POLYMQ_TEST_IO_THREADS', process.env['POLYMQ_TEST_IO_THREADS'] ?? '0');

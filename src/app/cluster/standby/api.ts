@@ -43,8 +43,14 @@ export class StandbyApi {
 
   constructor(options: StandbyOptions, forwarded: StandbyMetricsSources['forwarded']) {
     this.#options = options;
-    const { status, certificates, version } = options;
-    this.#metrics = createStandbyMetrics({ cluster: status, forwarded, certificates, version });
+    const { status, threads, certificates, version } = options;
+    this.#metrics = createStandbyMetrics({
+      cluster: status,
+      forwarded,
+      threadConnections: () => threads?.connections ?? [],
+      certificates,
+      version,
+    });
     this.#listener = apiListener(
       options,
       (app) => this.#addRoutes(app),

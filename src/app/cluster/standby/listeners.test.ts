@@ -313,6 +313,7 @@ describe('the API of a standby', () => {
     expect(status).toMatchObject({ node: 'self' });
     const metrics = await (await fetch(standby.url('api', '/metrics'))).text();
     expect(metrics).toContain('polymq_forwarded_connections_total 0');
+    expect(metrics).toContain('# TYPE polymq_io_thread_connections gauge');
     expect(metrics).toContain('polymq_cluster_lag_messages{member="self",host="h"} 3');
   });
 

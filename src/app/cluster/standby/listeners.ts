@@ -67,7 +67,7 @@ export class StandbyListeners {
   }
 
   #addListener(plan: PlannedListener): TcpListener {
-    const { config, clock, log } = this.#options;
+    const { config, threads, clock, log } = this.#options;
     const listener = new TcpListener({
       host: config.host,
       port: plan.port,
@@ -75,6 +75,7 @@ export class StandbyListeners {
       clock,
       log,
       tls: plan.tls,
+      threads,
       accept: (socket) => this.#accept(plan, socket),
     });
     this.#listeners.push(listener);

@@ -3,6 +3,7 @@ import type { Clock } from '../../../base/clock.ts';
 import type { Log } from '../../../base/log.ts';
 import type { ForwardedConnections } from '../../../cluster/connections.ts';
 import type { FollowerPhase } from '../../../cluster/partitions/controller-election.ts';
+import type { IoThreads } from '../../../transport/net/threads/io-threads.ts';
 import type { TlsSource } from '../../../transport/net/tls-gate.ts';
 import type { ClusterSource } from '../../../ops/cluster-status.ts';
 import type { CertificateExpiry } from '../../../ops/security/certificate-expiry.ts';
@@ -21,6 +22,7 @@ export type Admit = (listener: string, socket: Socket) => void;
 export interface StandbyOptions {
   readonly config: Config;
   readonly tls: TlsSource | undefined;
+  readonly threads?: IoThreads | undefined;
   readonly connections: ForwardedConnections;
   /** Resolves when this node has become the leader and its own connectors are running. */
   readonly ownConnectors: Promise<Admit>;

@@ -1,4 +1,4 @@
-import { Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.ts';
 import { dropsConnection } from '../../../core/ports/faults.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -13,7 +13,7 @@ import { FrameReader } from './frames.ts';
 import type { Handlers } from './handler.ts';
 import { releasePages } from './page-buffers.ts';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.ts';
-import { writePieces } from '../../../transport/net/socket-memory.ts';
+import { isLocal, writePieces } from '../../../transport/net/socket-memory.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.ts';
 import { eventsOf } from '../../../transport/net/connection-scope.ts';
@@ -38,7 +38,7 @@ interface Running {
 
 function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
   // A forwarded socket may still read a chunk after it has reported the write.
-  const mayRelease = response.length > 1 && socket instanceof Socket;
+  const mayRelease = response.length > 1 && isLocal(socket);
   const release = (error?: Error | null): void => {
     if (!error) releasePages(response);
   };

@@ -49,6 +49,7 @@ export class Ports implements HostedPorts {
         port: plan?.port ?? 0,
         extraPorts: rules.extraPorts,
         tls: plan?.tls,
+        threads: context.threads,
         connectionsMax: rules.max,
         connectionsSetting: rules.variable,
         keepAlive,

@@ -114,7 +114,7 @@ export const QUEUE_DIFFERENCES: readonly Difference<Step>[] = [
   {
     name: 'a consumer makes no room while a large delivery is being written',
     reason:
-      'It may have stopped reading. Over TCP on loopback the write ends at once, but with TLS it ends in a later turn.',
+      'It may have stopped reading. Over TCP on loopback the write ends at once, but with TLS or I/O threads it ends in a later turn.',
     documented: 'a consumer that has more than 1 MiB of unwritten deliveries makes no room for publishers',
     explains: isRefusedBehindLargeBody,
   },
