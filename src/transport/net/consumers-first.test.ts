@@ -1,11 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import { deferred } from '../../base/deferred.ts';
 import { dismissConsumers } from './consumers-first.ts';
 import { BatchWriter } from './threads/batches.ts';
 import { ThreadSocket } from './threads/thread-socket.ts';
 
 it('closes no connection while an I/O thread is behind with its input', async () => {
-  const caughtUp = deferred<undefined>();
+  const caughtUp = Promise.withResolvers<undefined>();
   const poll = vi.fn(() => caughtUp.promise);
   const thread = { commands: new BatchWriter({ post: () => undefined }), poll, forget: () => undefined };
   const addresses = { remoteAddress: '', remotePort: 1, localAddress: '', localPort: 1 };

@@ -1,5 +1,4 @@
 import { describe, expect, it, vi } from 'vitest';
-import { deferred } from '../../../base/deferred.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import { BatchWriter, readBatch } from './batches.ts';
 
@@ -32,7 +31,7 @@ describe('the batches between threads', () => {
   });
 
   it("wait for a receiver that is behind, and join a connection's input unless another of its records is in between", async () => {
-    const caughtUp = deferred<undefined>();
+    const caughtUp = Promise.withResolvers<undefined>();
     const whenReady = vi.fn().mockReturnValueOnce(caughtUp.promise);
     const post = vi.fn();
     const writer = new BatchWriter({ post, whenReady });
