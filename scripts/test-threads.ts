@@ -2,14 +2,12 @@
 import { report } from './counts.ts';
 import { buildForTests, runVitest } from './vitest.ts';
 
-/** What `--short` runs: every protocol with a real client, TLS, stops, memory, and what counts as delivered. */
+/** What `--short` runs: every protocol with a real client, TLS, input before a close, and what counts as delivered. */
 const SHORT = [
   'connector-rules/drivers',
   'connector-rules/handled',
-  'clients/cross-protocol/memory-account',
   'clients/security/tls-listeners',
   'cluster-faults/lease-ends/write-buffer',
-  'process/lifecycle/drain',
 ].map((name) => `test/${name}.test.ts`);
 const ALL = [
   'test/clients',

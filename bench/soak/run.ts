@@ -26,6 +26,8 @@ Runs a steady load on all protocols against one broker, and checks that memory, 
                 must stay below one core, so lower it on a slow processor
   --only LIST   parts of the load (default: all): ${Object.keys(PROTOCOLS).join(', ')}
   --secured     use the configuration of \`polymq secure\`: TLS, logins and the audit log
+  --io-threads N
+                serve all connections with N I/O threads (default 0)
   --build DIR   run the broker in DIR/dist instead of this checkout's
 `;
 
@@ -42,6 +44,7 @@ interface Options {
   readonly rate: number;
   readonly only: readonly string[];
   readonly isSecured: boolean;
+  readonly ioThreads: number;
   readonly build: string | undefined;
 }
 
@@ -52,6 +55,7 @@ function readOptions(): Options | undefined {
       rate: { type: 'string', default: '1' },
       only: { type: 'string', default: Object.keys(PROTOCOLS).join(',') },
       secured: { type: 'boolean', default: false },
+      'io-threads': { type: 'string', default: '0' },
       build: { type: 'string' },
       help: { type: 'boolean', default: false },
     },
@@ -61,6 +65,8 @@ function readOptions(): Options | undefined {
     if (value > 0 && Number.isFinite(value)) return value;
     throw new Error(`--${name} takes a number above 0, not ${values[name]}`);
   };
+  const ioThreads = values['io-threads'];
+  if (!/^\d+$/.test(ioThreads)) throw new Error(`--io-threads takes a whole number, not ${ioThreads}`);
   const only = values.only.split(',');
   const unknown = only.find((name) => !Object.hasOwn(PROTOCOLS, name));
   if (unknown !== undefined)
@@ -72,6 +78,7 @@ function readOptions(): Options | undefined {
         rate: positive('rate'),
         only,
         isSecured: values.secured,
+        ioThreads: Number(ioThreads),
         build: values.build,
       };
 }
@@ -155,7 +162,12 @@ async function runSoak(): Promise<boolean> {
   const secured = options.isSecured ? secure(main, join(folder, 'etc')) : undefined;
   const deployment = new SingleProcess({
     program: [...PRODUCT_FLAGS, main],
-    environment: { ...SETTINGS, ...secured?.settings, STORE_PATH: store },
+    environment: {
+      ...SETTINGS,
+      ...secured?.settings,
+      IO_THREADS: String(options.ioThreads),
+      STORE_PATH: store,
+    },
   });
   const { node } = deployment;
   printWarnings(node);

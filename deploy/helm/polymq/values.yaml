@@ -113,7 +113,8 @@ tls:
   # Also accept connections without TLS.
   allowPlain: false
 
-# The broker uses about one core. Its own memory bounds follow the limit: STORE_MEMORY_MAX_BYTES is a quarter of it, at most 1 GiB.
+# The broker uses about one core, and up to three more for its I/O threads when many clients are connected.
+# Its own memory bounds follow the limit: STORE_MEMORY_MAX_BYTES is a quarter of it, at most 1 GiB.
 resources:
   requests: { cpu: 500m, memory: 1Gi }
   limits: { memory: 2Gi }

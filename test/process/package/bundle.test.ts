@@ -62,6 +62,15 @@ describe('the bundled command', () => {
     expect(found.map(({ name }) => name)).toEqual(['amqp']);
   });
 
+  it('finds the program of its I/O threads, and ends them at a stop', async () => {
+    const started = await start(['--all', '--io-threads=1']);
+    expect((await fetch(`http://127.0.0.1:${started.port('native-rest')}/ready`)).status).toBeLessThan(500);
+    const metrics = await (await fetch(`http://127.0.0.1:${started.port('api')}/metrics`)).text();
+    expect(metrics).toContain('polymq_io_thread_connections{thread="1"} 1');
+    expect(await started.kill('SIGTERM')).toEqual({ code: 0, signal: null });
+    expect(started.lines.filter(({ level }) => level === 'error')).toEqual([]);
+  });
+
   it('finds the files and libraries that it loads on first use', async () => {
     const api = `http://127.0.0.1:${(await start(['--all'])).port('api')}`;
     for (const path of ['/metrics', '/api/v1/queues', '/api/v1/openapi.json'])
