@@ -63,3 +63,16 @@ it('stops the growth of the young generation at 16 MiB', () => {
 it("lets the young generation grow to the user's own limit", () => {
   expect(youngMiBUnderLoad('--max-semi-space-size=64')).toBeGreaterThan(16);
 });
+
+it("leaves a thread its own limit for the young generation, whatever the user's is", () => {
+  const script = `
+    import { Worker } from 'node:worker_threads';
+    await import(${JSON.stringify(new URL('v8-settings.ts', import.meta.url).href)});
+    const resourceLimits = { maxYoungGenerationSizeMb: 3, maxOldGenerationSizeMb: 100 };
+    const report = "console.log(String(require('node:v8').getHeapStatistics().heap_size_limit / 2 ** 20))";
+    new Worker(report, { eval: true, execArgv: [], resourceLimits });`;
+  const flags = ['--max-semi-space-size=64', '--input-type=module'];
+  expect(Number(execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8' }))).toBe(
+    103,
+  );
+});

@@ -10,6 +10,9 @@ setFlagsFromString('--semi-space-growth-factor=1');
 // After one disk stall, V8 would allocate short-lived objects in the old generation, where they keep messages alive (ADR-0020).
 setFlagsFromString('--no-allocation-site-pretenuring');
 
+// This thread's heap keeps the size that the flag gave it. In an I/O thread, the flag would override the thread's own small limit.
+setFlagsFromString('--max-semi-space-size=0');
+
 /**
  * The least that the old generation may grow between full collections. V8 counts buffers against this allowance and gives a small
  * heap only a few MiB, so a busy broker would have several full collections a second.

@@ -17,13 +17,12 @@ describe('the batches between threads', () => {
 
   it('keep the order, and give no record a view of much more than its own bytes', async () => {
     const sizes = [0, 1, 5000, 100_000, 300_000, 2, 40_000, 40_000, 40_000, 0];
-    const poolBytes = Buffer.allocUnsafe(1).buffer.byteLength;
     let i = 0;
     for (const batch of await batchesOf(sizes)) {
       readBatch(batch, (kind, subject, content) => {
         expect([kind, subject]).toEqual([i, 2 ** 32 - 1 - i]);
         expect(content.equals(Buffer.alloc(sizes[i]!, i))).toBe(true);
-        expect(content.buffer.byteLength).toBeLessThanOrEqual(Math.max(2 * content.length, poolBytes));
+        expect(content.buffer.byteLength).toBeLessThanOrEqual(2 * content.length);
         i++;
       });
     }

@@ -127,10 +127,11 @@ export function readBatch(
   take: (kind: number, subject: number, content: Buffer) => void,
 ): void {
   const view = new DataView(batch);
+  const bytes = Buffer.from(batch);
   for (let at = 0; at < batch.byteLength;) {
     const length = view.getUint32(at + 5, true);
     try {
-      take(view.getUint8(at), view.getUint32(at + 1, true), contentOf(batch, at + HEAD_BYTES, length));
+      take(view.getUint8(at), view.getUint32(at + 1, true), contentOf(bytes, at + HEAD_BYTES, length));
     } catch (error) {
       process.nextTick(() => {
         throw error;
@@ -140,12 +141,15 @@ export function readBatch(
   }
 }
 
-/** A small content is copied. A connection that kept a view would keep the whole batch in memory, which no limit counts. */
-function contentOf(batch: ArrayBuffer, at: number, length: number): Buffer {
+/**
+ * A small content gets a buffer of its own, as a socket's read does. A connection that kept a view of the batch, or of Node's pool, would
+ * keep far more memory alive than it is charged.
+ */
+function contentOf(batch: Buffer, at: number, length: number): Buffer {
   if (length === 0) return NO_CONTENT;
-  if (2 * length >= batch.byteLength) return Buffer.from(batch, at, length);
-  const copy = Buffer.allocUnsafe(length);
-  copy.set(new Uint8Array(batch, at, length));
+  if (2 * length >= batch.length) return batch.subarray(at, at + length);
+  const copy = Buffer.allocUnsafeSlow(length);
+  batch.copy(copy, 0, at, at + length);
   return copy;
 }
 
