@@ -33,8 +33,10 @@ export async function startPolymq(options: StartOptions = {}): Promise<RunningBr
   const [unknown] = Object.keys(others);
   if (unknown !== undefined)
     throw new TypeError(`startPolymq has no option '${unknown}'. Settings belong in \`config\``);
+  const settings = configFrom(config ?? {});
   const instance = createInstance({
-    config: configFrom(config ?? {}),
+    // A child process of the caller would inherit the sockets of I/O threads, so none start by themselves (ADR-0107).
+    config: { ...settings, io: { threads: settings.io.threads ?? 0 } },
     clock,
     clusterClock: clusterClock ?? clock,
     ids: ids ?? new SystemIds(),

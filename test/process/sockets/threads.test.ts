@@ -9,7 +9,7 @@ import { pollThreadsOf, ThreadSocket } from '../../../src/transport/net/threads/
 import { closeOf, expectToCarry, startListener, watchWorkers } from './listener.ts';
 
 const { connectionsToStart, replacementsMax } = IO_THREAD_LIMITS;
-const { inputWindowBytes, burstsBytesMax, burstBytesMax, burstsPart } = THREAD_LIMITS;
+const { inputWindowBytes, burstsBytesMax, burstBytesMax, burstsPart, openBatchesMax } = THREAD_LIMITS;
 
 async function readAsFarAsAllowed(server: Socket): Promise<void> {
   for (let i = 0; i < 50; i++) await pollThreadsOf([server]);
@@ -112,6 +112,21 @@ describe('I/O threads', () => {
 });
 
 describe("an I/O thread's input", () => {
+  it("lets the main thread's turn end, although more arrives whenever it is handled", async () => {
+    const { server, client } = await (await startListener(1)).open();
+    const readsOfTurn = Promise.withResolvers<number>();
+    let reads = 0;
+    client.setNoDelay().write('.');
+    server.on('data', () => {
+      if (++reads === 1) setImmediate(() => readsOfTurn.resolve(reads));
+      if (reads > 2 * openBatchesMax) return;
+      client.write('.');
+      // Meanwhile the thread reads that byte.
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+    });
+    expect(await readsOfTurn.promise).toBeLessThanOrEqual(openBatchesMax);
+  });
+
   it('is read in a burst, so that a client may send and reset its connection before the main thread has a turn', async () => {
     const { open, memory } = await startListener(1);
     const { server, client } = await open();

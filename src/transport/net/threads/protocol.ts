@@ -18,8 +18,8 @@ export const THREAD_LIMITS = {
   writeBytesMax: 256 * 1024,
   /** How long a thread keeps a destroyed connection open for its last writes. */
   lingerMs: 100,
-  /** With this many of its batches unread, a thread collects its records. A busy main thread then gets few large batches, and not many small ones. */
-  unreadBatchesMax: 2,
+  /** After this many batches, a thread collects its records until the main thread's turn has ended. A busy main thread then gets few large batches, and not many small ones. */
+  openBatchesMax: 2,
 } as const;
 
 /** What one read of a socket returns at most. */
@@ -28,8 +28,8 @@ export const READ_BYTES_MAX = 64 * 1024;
 export interface ThreadData {
   /** The process's TLS options, such as `--tls-min-v1.3`, which do not reach a thread by themselves. */
   readonly tlsDefaults: object;
-  /** Shared memory with one number: the thread's batches that the main thread has not begun to read. */
-  readonly unreadBatches: Int32Array;
+  /** Shared memory with one number: the thread's batches that the main thread has not read, or has read in its current turn. */
+  readonly openBatches: Int32Array;
   readonly burstsBytesMax: number;
 }
 
@@ -38,15 +38,14 @@ export const Command = {
   write: 0,
   end: 1,
   destroy: 2,
-  reset: 3,
   /** `creditBytes` of the input have been consumed. */
-  credit: 4,
+  credit: 3,
   /** Has the milliseconds for `socket.setTimeout`. */
-  setTimeout: 5,
+  setTimeout: 4,
   /** Names nothing. The thread polls its sockets once more, and then reports `polled`. */
-  poll: 6,
+  poll: 5,
   /** Names nothing. The thread closes its connections, and ends. */
-  stop: 7,
+  stop: 6,
 } as const;
 
 /** An I/O thread's records. Each names a connection, unless its comment says otherwise. */

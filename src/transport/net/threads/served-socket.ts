@@ -19,7 +19,6 @@ export class ServedSocket {
   readonly #id: number;
   readonly #reports: BatchWriter;
   readonly #sockets: Map<number, unknown>;
-  readonly #accepted: Socket;
   /** The decrypted socket, once there is one. */
   #socket: Socket;
   readonly #window: InputWindow;
@@ -32,7 +31,6 @@ export class ServedSocket {
     this.#reports = thread.reports;
     this.#sockets = thread.sockets;
     this.#window = new InputWindow(thread.bursts);
-    this.#accepted = accepted;
     this.#socket = accepted;
     this.#reportCloseOf(accepted);
     if (gate === undefined) this.#read();
@@ -53,10 +51,6 @@ export class ServedSocket {
     else this.#linger ??= setTimeout(() => this.#socket.destroy(), THREAD_LIMITS.lingerMs);
   }
 
-  reset(): void {
-    this.#accepted.resetAndDestroy();
-  }
-
   addCredit(): void {
     this.#window.add(-THREAD_LIMITS.creditBytes);
     if (!this.#window.isFull) inputOf(this.#socket).waitFor(undefined);
@@ -74,7 +68,7 @@ export class ServedSocket {
   };
 
   #onAdmitted(socket: Socket, gate: TlsGate): void {
-    if (socket !== this.#accepted) this.#reportCloseOf(socket);
+    if (socket !== this.#socket) this.#reportCloseOf(socket);
     this.#socket = socket;
     try {
       this.#reports.addJson(Report.admitted, this.#id, handshakeOf(socket, gate));

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { extname, join } from 'node:path';
-import { clearTimeout, setTimeout } from 'node:timers';
+import { clearTimeout, setImmediate, setTimeout } from 'node:timers';
 import tls from 'node:tls';
 import { Worker } from 'node:worker_threads';
 import { findHolder } from '../../../base/memory/holder.ts';
@@ -30,7 +30,7 @@ const RESOURCE_LIMITS = {
 } as const;
 
 /** A thread that holds up a start or a stop for this long is ended. */
-const ANSWER_MS_MAX = 30_000;
+const ANSWER_MS_MAX = 10_000;
 
 /** The main thread's side of one I/O thread. */
 export class ThreadLink implements SocketThread {
@@ -41,6 +41,8 @@ export class ThreadLink implements SocketThread {
   readonly #gates = new Map<number, { readonly gate: TlsGate; readonly settings: GateSettings }>();
   /** The callers that wait for the thread, oldest first. Its exit releases them all. */
   readonly #waiting: (() => void)[] = [];
+  readonly #openBatches = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  #batchesOfTurn = 0;
   #lastId = 0;
   #hasExited = false;
 
@@ -48,10 +50,9 @@ export class ThreadLink implements SocketThread {
   constructor(burstsBytesMax: number, exited: (error: unknown) => void) {
     const { DEFAULT_MIN_VERSION, DEFAULT_MAX_VERSION, DEFAULT_CIPHERS, DEFAULT_ECDH_CURVE } = tls;
     const tlsDefaults = { DEFAULT_MIN_VERSION, DEFAULT_MAX_VERSION, DEFAULT_CIPHERS, DEFAULT_ECDH_CURVE };
-    const unreadBatches = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     const worker = new Worker(PROGRAM, {
       name: 'polymq-io',
-      workerData: { tlsDefaults, unreadBatches, burstsBytesMax } satisfies ThreadData,
+      workerData: { tlsDefaults, openBatches: this.#openBatches, burstsBytesMax } satisfies ThreadData,
       // Loaders and agents are not for this thread.
       execArgv: [],
       env: {},
@@ -61,8 +62,7 @@ export class ThreadLink implements SocketThread {
     this.#worker = worker;
     this.commands = new BatchWriter({ post: (batch) => worker.postMessage(batch, [batch]) });
     worker.on('message', (batch: ArrayBuffer) => {
-      if (Atomics.sub(unreadBatches, 0, 1) === THREAD_LIMITS.unreadBatchesMax)
-        Atomics.notify(unreadBatches, 0);
+      if (this.#batchesOfTurn++ === 0) setImmediate(this.#endTurn);
       readBatch(batch, this.#onReport);
     });
     worker.on('error', (error) => (failure = error));
@@ -123,6 +123,13 @@ export class ThreadLink implements SocketThread {
     this.#gates.set(port, { gate, settings });
     return { id, tlsPort: port, settings };
   }
+
+  /** Lets the thread send again. Node reads a port for as long as messages arrive, so an earlier release would starve output, timers and the other threads. */
+  readonly #endTurn = (): void => {
+    const wasWaiting = Atomics.sub(this.#openBatches, 0, this.#batchesOfTurn) >= THREAD_LIMITS.openBatchesMax;
+    this.#batchesOfTurn = 0;
+    if (wasWaiting) Atomics.notify(this.#openBatches, 0);
+  };
 
   readonly #onReport = (report: number, subject: number, content: Buffer): void => {
     // The main thread may have destroyed the socket while the report was on its way.

@@ -8,6 +8,11 @@ import { Command, READ_BYTES_MAX, THREAD_LIMITS, type Failure, type Handshake } 
 
 type Done = (error?: Error | null) => void;
 
+interface Write {
+  readonly chunk: Buffer | string;
+  readonly encoding: BufferEncoding;
+}
+
 type Addresses = Pick<Socket, 'remoteAddress' | 'remotePort' | 'localAddress' | 'localPort'>;
 
 /** A paused socket on the main thread keeps as much. The input beyond it is charged to the connection. */
@@ -53,11 +58,11 @@ export class ThreadSocket extends Duplex {
   #rest: Uint8Array[] | undefined;
   /** The bytes of all writes that have ended. */
   #finishedBytes = 0;
-  #closingCommand: number = Command.destroy;
 
   constructor(thread: SocketThread, id: number, addresses: Addresses) {
     // Like a `net.Server` socket, it ends its own side when the peer ends, and tells its `close` listeners whether it failed.
-    super({ allowHalfOpen: false, emitClose: false });
+    // A string that waits stays a string, because its buffer would keep a part of Node's pool alive.
+    super({ allowHalfOpen: false, emitClose: false, decodeStrings: false });
     this.thread = thread;
     this.#id = id;
     this.remoteAddress = addresses.remoteAddress;
@@ -161,14 +166,14 @@ export class ThreadSocket extends Duplex {
     this.#isInputCharged = bytes > 0;
   }
 
-  override _write(chunk: Buffer, _encoding: BufferEncoding, done: Done): void {
+  override _write(chunk: Write['chunk'], encoding: BufferEncoding, done: Done): void {
     this.#done = done;
-    this.#writePiece([chunk]);
+    this.#writePiece([bytesOf({ chunk, encoding })]);
   }
 
-  override _writev(writes: { chunk: Buffer }[], done: Done): void {
+  override _writev(writes: Write[], done: Done): void {
     this.#done = done;
-    this.#writePiece(writes.map(({ chunk }) => chunk));
+    this.#writePiece(writes.map(bytesOf));
   }
 
   #writePiece(chunks: Uint8Array[]): void {
@@ -196,8 +201,8 @@ export class ThreadSocket extends Duplex {
   }
 
   override _destroy(error: Error | null, done: Done): void {
-    if (this.#closingCommand === Command.destroy) this.#writeLastPiece();
-    this.thread.commands.add(this.#closingCommand, this.#id);
+    this.#writeLastPiece();
+    this.thread.commands.add(Command.destroy, this.#id);
     this.thread.forget(this.#id);
     this.#rest = undefined;
     done(error);
@@ -212,8 +217,8 @@ export class ThreadSocket extends Duplex {
   /** Passes on the writes that only wait for the thread's report. A local socket would have given them to the kernel at once. */
   #writeLastPiece(): void {
     if (this.writableCorked > 0) return;
-    const { writableBuffer } = this as unknown as { writableBuffer: readonly { chunk: Buffer }[] };
-    const chunks = [...(this.#rest ?? []), ...writableBuffer.map(({ chunk }) => chunk)];
+    const { writableBuffer } = this as unknown as { writableBuffer: readonly Write[] };
+    const chunks = [...(this.#rest ?? []), ...writableBuffer.map(bytesOf)];
     if (chunks.length > 0) this.#writePiece(chunks);
   }
 
@@ -221,11 +226,6 @@ export class ThreadSocket extends Duplex {
     if (this.writable) this.end();
     if (this.writableFinished) this.destroy();
     else this.once('finish', () => this.destroy());
-  }
-
-  resetAndDestroy(): this {
-    this.#closingCommand = Command.reset;
-    return this.destroy();
   }
 
   setTimeout(ms: number): this {
@@ -241,6 +241,10 @@ export class ThreadSocket extends Duplex {
   setKeepAlive(): this {
     return this;
   }
+}
+
+function bytesOf({ chunk, encoding }: Write): Buffer {
+  return typeof chunk === 'string' ? Buffer.from(chunk, encoding) : chunk;
 }
 
 /** Resolves when the input that had reached the I/O threads of these sockets has reached the sockets. */

@@ -19,7 +19,7 @@ export interface Opening {
   readonly settings: GateSettings | undefined;
 }
 
-const { tlsDefaults, unreadBatches, burstsBytesMax } = workerData as ThreadData;
+const { tlsDefaults, openBatches, burstsBytesMax } = workerData as ThreadData;
 Object.assign(tls, tlsDefaults);
 // A paused socket then keeps at most one read, besides its window on the main thread.
 setDefaultHighWaterMark(false, 1);
@@ -27,13 +27,13 @@ setDefaultHighWaterMark(false, 1);
 const main = parentPort as MessagePort;
 const reports = new BatchWriter({
   post(batch) {
-    Atomics.add(unreadBatches, 0, 1);
+    Atomics.add(openBatches, 0, 1);
     main.postMessage(batch, [batch]);
   },
   whenReady() {
-    const unread = Atomics.load(unreadBatches, 0);
-    if (unread < THREAD_LIMITS.unreadBatchesMax) return undefined;
-    return Promise.resolve(Atomics.waitAsync(unreadBatches, 0, unread).value);
+    const count = Atomics.load(openBatches, 0);
+    if (count < THREAD_LIMITS.openBatchesMax) return undefined;
+    return Promise.resolve(Atomics.waitAsync(openBatches, 0, count).value);
   },
 });
 const gates = new Map<number, TlsGate>();
@@ -55,7 +55,6 @@ function obey(command: number, subject: number, content: Buffer): void {
   else if (command === Command.credit) socket?.addCredit();
   else if (command === Command.end) socket?.end();
   else if (command === Command.destroy) socket?.destroy();
-  else if (command === Command.reset) socket?.reset();
   else if (command === Command.setTimeout) socket?.setTimeout(parseJson(content) as number);
   else if (command === Command.poll) void poll();
   else stop();
