@@ -37,14 +37,15 @@ async function start(threads: number) {
 describe('a broker whose I/O threads die', () => {
   it('loses no confirmed message in any protocol', async () => {
     const { connect, killThreads } = await start(2);
-    const ledgers = await Promise.all(
-      PROTOCOLS.map(async (protocol, i) => {
-        const name = `queue-${i}-x`;
-        const client = await connect(protocol);
-        await client.create(name);
-        return { protocol, name, client, confirmed: new Set<string>() };
-      }),
-    );
+    const ledgers: { protocol: Protocol<Client>; name: string; client: Client; confirmed: Set<string> }[] =
+      [];
+    // One at a time, so that no client's deadline passes while the other connectors load.
+    for (const [i, protocol] of PROTOCOLS.entries()) {
+      const name = `queue-${i}-x`;
+      const client = await connect(protocol);
+      await client.create(name);
+      ledgers.push({ protocol, name, client, confirmed: new Set<string>() });
+    }
     let isSending = true;
     const sending = ledgers.map(async ({ client, name, confirmed }) => {
       while (isSending) {
