@@ -2,11 +2,10 @@
 import { report } from './counts.ts';
 import { buildForTests, runVitest } from './vitest.ts';
 
-/** What `--short` runs: every protocol with a real client, TLS, input before a close, and what counts as delivered. */
+/** What `--short` runs: every protocol with a real client, input before a close with and without TLS, and what counts as delivered. */
 const SHORT = [
   'connector-rules/drivers',
   'connector-rules/handled',
-  'clients/security/tls-listeners',
   'cluster-faults/lease-ends/write-buffer',
 ].map((name) => `test/${name}.test.ts`);
 const ALL = [
