@@ -37,8 +37,7 @@ async function start(threads: number) {
 describe('a broker whose I/O threads die', () => {
   it('loses no confirmed message in any protocol', async () => {
     const { connect, killThreads } = await start(2);
-    const ledgers: { protocol: Protocol<Client>; name: string; client: Client; confirmed: Set<string> }[] =
-      [];
+    const ledgers: { protocol: Protocol; name: string; client: Client; confirmed: Set<string> }[] = [];
     // One at a time, so that no client's deadline passes while the other connectors load.
     for (const [i, protocol] of PROTOCOLS.entries()) {
       const name = `queue-${i}-x`;
