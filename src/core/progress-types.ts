@@ -31,6 +31,8 @@ export interface CountedConsumer extends NamedConsumer {
   readonly delivered: number;
   readonly acknowledged: number;
   readonly returned: number;
+  /** Its leases without a deadline that an operator has moved or discarded since its last delivery. */
+  readonly taken: number;
   /** The highest sequence that it has acknowledged; 0 = none. */
   readonly highestAcknowledged: number;
 }
@@ -86,6 +88,8 @@ export interface QueueSample {
   hasRoomFor(bytes: number): boolean;
   /** The counts are live, so copy what must be compared later. */
   consumers(): Iterable<CountedConsumer>;
+  /** The consumers that have no credit, and have had no delivery since an operator took one of theirs. */
+  consumersWithTakenLeases(): readonly CountedConsumer[];
   /** Undefined for a receiver that the queue has forgotten, or that got its leases from an earlier leader. */
   countsOf(holder: number): CountedConsumer | undefined;
   /** Undefined if the message has left the queue. */

@@ -7,6 +7,7 @@ import { MessageView, type EncodedMessage } from '../message-codec.ts';
 import type { EnqueueRecord } from '../records/records.ts';
 import { NO_IDS, type Acceptance } from '../queue/enqueue/acceptance.ts';
 import { newEnqueueRecord } from '../queue/enqueue/enqueue-record.ts';
+import type { Origin } from '../queue/enqueue/landing.ts';
 import type { Execution } from '../queue/enqueue/execution.ts';
 import type { AdmittedBatch } from '../queue/enqueue/admitted-batch.ts';
 import { FORMS } from '../queue/enqueue/forms.ts';
@@ -144,7 +145,10 @@ export class IntakeEntry {
     const enqueued = newEnqueueRecord(queue, handling, at);
     const { core } = this.#parts;
     const { dedupId } = enqueued;
-    const arrival = this.#store(queue, enqueued, message, dedupId === '' ? NO_IDS : { id: view.id, dedupId });
+    const arrival = this.#store(queue, enqueued, message, {
+      ids: dedupId === '' ? NO_IDS : { id: view.id, dedupId },
+      origin: handling.reRoutedFrom === undefined ? 'relay' : 'move',
+    });
     this.#execution.addDeliveries(arrival, handling.deliveries ?? 0, false);
     this.#reports.push(() => {
       const enqueue = isReporting(core) ? reportReceived(core, queue.name, view, handling) : undefined;
@@ -177,13 +181,13 @@ export class IntakeEntry {
     queue: Queue,
     enqueued: EnqueueRecord,
     message: OutgoingMessage | EncodedMessage,
-    ids = NO_IDS,
+    { ids, origin }: { ids: typeof NO_IDS; origin: Origin } = { ids: NO_IDS, origin: 'relay' },
   ): Acceptance {
     // A message with a dedup id needs its own content, because replay reads the message id from it.
     const mayShare = queue.groupedQueue.settings.durable && enqueued.dedupId === '';
     const content = mayShare && 'encoded' in message ? message.encoded : undefined;
     const original = content && this.#originals.get(content);
-    const arrival = this.#admitted.passOn(queue, 'relay', ids);
+    const arrival = this.#admitted.passOn(queue, origin, ids);
     this.#execution.store(arrival, enqueued, message, original);
     this.#execution.outcomes.push(arrival);
     if (content !== undefined && original === undefined) this.#originals.set(content, arrival);

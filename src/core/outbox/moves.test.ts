@@ -39,7 +39,9 @@ describe.each([
     const settlement = how === 'move' ? { kind: how, channel: named('alias') } : { kind: how };
     const tokens = [...(await p.take('q'))].reverse();
     await p.at(1).settle({ tokens, settlement, durable: true });
-    return (await p.take('next')).map((one) => [
+    const taken = await p.take('next');
+    expect(p.of('next').queueStats(named('next'))).toMatchObject({ sent: 0, movedIn: 2 });
+    return taken.map((one) => [
       [one.channel, one.reRoutedFrom, one.enqueuedAt, one.expiresAt, one.maxReceiveCount, one.receiveCount],
       [one.message.id, one.message.hasOwnId, one.message.priority, Buffer.from(one.message.body).toString()],
     ]);

@@ -119,11 +119,18 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
         droppingLimit === undefined
           ? ''
           : ` Each message is dropped at its delivery limit of ${droppingLimit}.`;
-      return `For ${lasted}, ${what[cause]}.${drop}${warningOf(forecast)}`;
+      const taken =
+        facts.isTaken === true
+          ? ' What it holds has been moved or discarded, but still counts against its prefetch.'
+          : '';
+      return `For ${lasted}, ${what[cause]}.${taken}${drop}${warningOf(forecast)}`;
     },
-    remedy({ cause, droppingLimit, forecast }) {
+    remedy({ cause, isTaken, droppingLimit, forecast }) {
       const advice = {
-        held: CHECK_HOLDER,
+        held:
+          isTaken === true
+            ? 'Check whether that client is still at work. If it hangs, restart it.'
+            : CHECK_HOLDER,
         failing: `Check that consumer's log. It may fail on every message, not acknowledge, or need a longer lease.${droppingLimit === undefined ? '' : ADD_DEAD_LETTERS}`,
         unread:
           'Check whether that client is still at work. If it hangs, restart it from the last event that it has finished.',

@@ -57,6 +57,8 @@ export interface FactsByCode {
       readonly cause: 'held' | 'failing' | 'unread';
       readonly held: number;
       readonly returned?: number;
+      /** An operator has moved or discarded all that it holds. */
+      readonly isTaken?: true;
     };
   /** `locked`: the holder of the group's lock takes no message. */
   'group-blocked': BacklogFacts &

@@ -6,7 +6,7 @@ import { canBePaused, pausedAtOf } from '../pauses/paused.ts';
 import { ALIAS } from './aliases.ts';
 import { Graph } from './graph.ts';
 import { partitionDetails, readerDetails } from './partitions.ts';
-import { missingTarget, Problems, routeProblems } from './problems.ts';
+import { missingTarget, pausedSource, Problems, routeProblems } from './problems.ts';
 import { routingOf, type ResourceView } from './view.ts';
 import { receiversOf } from '../receivers.ts';
 import { visibleConnection } from '../trace/waiting.ts';
@@ -86,7 +86,12 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
       view.descriptionOf(kind).edge === undefined
         ? problems.at(graph.nodeOf(resource), view.statsOf(resource))
         : resource.flow !== undefined || view.whyWaiting(resource) !== undefined
-          ? routeProblems(view, resource)
+          ? [
+              ...routeProblems(view, resource),
+              ...linked.flatMap(({ link, node }) =>
+                link.relation === 'source' ? pausedSource(view, node) : [],
+              ),
+            ]
           : [
               ...problems.ofCarrier(resource),
               ...linked

@@ -87,6 +87,13 @@ function pauseProblems(view: ResourceView, resource: Resource, subject: string):
   ];
 }
 
+/** For a route's own page. The list has the pause at its source. */
+export function pausedSource(view: ResourceView, { resource, type, name }: GraphNode): readonly Problem[] {
+  return resource === undefined
+    ? []
+    : pauseProblems(view, resource, `Its source, the ${type} '${name}', has`);
+}
+
 function headerProblems(view: ResourceView, queue: Resource): readonly Problem[] {
   const missing = view.missingHeaderOf(queue);
   if (missing === undefined) return [];

@@ -2,6 +2,7 @@ import type { StrictReport } from '../api/gen/responses.ts';
 import { count, plural } from '../lib/format.ts';
 import { linkTo } from '../lib/route.ts';
 import { useApi } from '../lib/use-api.ts';
+import { CodeSpans } from '../ui/code-spans.tsx';
 import { Card, PageHeader } from '../ui/layout.tsx';
 import { Alert, Await, Empty } from '../ui/states.tsx';
 import { Table, type Column } from '../ui/table.tsx';
@@ -23,9 +24,10 @@ const COLUMNS: readonly Column<Hit>[] = [
 
 /** A rule is Markdown. Its code spans are shown as code, and its links as their text. */
 function Rule({ text }: { readonly text: string }) {
-  const parts = text.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1').split('`');
   return (
-    <p class="card-text">{parts.map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}</p>
+    <p class="card-text">
+      <CodeSpans text={text.replaceAll(/\[([^\]]+)\]\([^)]+\)/g, '$1')} />
+    </p>
   );
 }
 

@@ -1,5 +1,6 @@
 import type { Problem } from '../api/types.ts';
 import { linkTo } from '../lib/route.ts';
+import { CodeSpans } from '../ui/code-spans.tsx';
 import { groupsLink } from './groups.tsx';
 
 interface Subject {
@@ -41,7 +42,7 @@ export function ProblemAdvice({
   const places = placesOf(problem, resource).filter(([, href]) => href !== location.hash);
   return (
     <>
-      {problem.advice}
+      <CodeSpans text={problem.advice ?? ''} />
       {places.map(([title, href], index) => (
         <span key={title}>
           {index === 0 ? ' ' : ' · '}

@@ -97,15 +97,23 @@ export class FetchPositions {
 
 /**
  * Picks a member's position from those with its client id and host, which may belong to other groups or be left from an earlier assignment.
- * It is one that begins at the committed offset, or else the nearest one past it. Without a commit, it is the one that is furthest behind.
+ * It is one that begins at the committed offset, or else the nearest one past it. Without a commit, it is the one that is furthest behind, apart from one for each of `rivals`.
+ * Those are the commits of the other groups in which such a client has the partition.
  * Of equal ones, that with the fewest repeated fetches wins, so that a member is not blamed for another group's failures.
  */
 export function positionOfMember(
   candidates: readonly FetchPosition[],
   committed: number | undefined,
+  rivals: readonly (number | undefined)[],
 ): FetchPosition | undefined {
   const sorted = candidates.toSorted((a, b) => a.next - b.next || a.asked - b.asked || a.repeats - b.repeats);
-  if (committed === undefined) return sorted[0];
+  if (committed === undefined) {
+    for (const commit of rivals) {
+      const at = commit === undefined ? 0 : sorted.findIndex(({ asked }) => asked === commit);
+      if (at >= 0 && sorted.length > 1) sorted.splice(at, 1);
+    }
+    return sorted[0];
+  }
   const past = sorted.filter(({ next }) => next > committed);
   const [atCommit] = past
     .filter(

@@ -23,6 +23,14 @@ type Assignment = Pick<AssignedPartition, 'topic' | 'partition' | 'member'>;
 /** The positions of one client in one log, by `${log} ${client}`. */
 type Positions = ReadonlyMap<string, readonly FetchPosition[]>;
 
+/** By the same key, the groups in which such a client has the log, with their commits. Only keys with several positions are in it. */
+type Sharers = ReadonlyMap<string, readonly { readonly id: string; readonly commit: number | undefined }[]>;
+
+interface Fetches {
+  readonly positions: Positions;
+  readonly sharers: Sharers;
+}
+
 interface FoundGroup {
   readonly registry: RegistryView;
   readonly id: string;
@@ -47,13 +55,35 @@ export async function sampleGroups(shared: Shared, broker: Broker): Promise<Read
     await fetchPositions.inCluster(clients),
     ({ log, client }) => `${log} ${client}`,
   );
+  const sharers = await runInSlices(sharersAmong(found, positions));
   const samples: ReaderSample[] = [];
   for (const one of found) {
     if (slice.isSpent()) await slice.next();
-    const sample = await sampleOf(broker, one, positions).catch(ifMoving);
+    const sample = await sampleOf(broker, one, { positions, sharers }).catch(ifMoving);
     if (sample !== null) samples.push(sample);
   }
   return samples;
+}
+
+function* sharersAmong(found: readonly FoundGroup[], positions: Positions): Steps<Sharers> {
+  const sharers = new Map<string, { id: string; commit: number | undefined }[]>();
+  if (positions.values().every((all) => all.length === 1)) return sharers;
+  for (const { registry, id, group } of found) {
+    if (group === undefined || group.type === 'share') continue;
+    const commits = yield* commitsByLog(offsetsOfGroup(registry, id));
+    yield* mapInSteps([...(yield* membersByLog(group))], ([log, { member }]) => {
+      const key = `${log} ${clientKeyOf(member.clientId, member.host)}`;
+      if ((positions.get(key)?.length ?? 0) > 1)
+        sharers.getOrInsert(key, []).push({ id, commit: commits.get(log)?.offset });
+    });
+  }
+  return sharers;
+}
+
+function* commitsByLog(
+  offsets: readonly CommittedOffset[],
+): Steps<ReadonlyMap<ChannelName, CommittedOffset>> {
+  return new Map(yield* mapInSteps(offsets, (one) => [channelOf(one.topic, one.partition), one] as const));
 }
 
 function ifMoving(caught: unknown): null {
@@ -64,7 +94,7 @@ function ifMoving(caught: unknown): null {
 async function sampleOf(
   broker: Broker,
   { registry, id, group }: FoundGroup,
-  positions: Positions,
+  fetches: Fetches,
 ): Promise<ReaderSample> {
   const offsets = offsetsOfGroup(registry, id);
   const lastCommitAt = offsets.reduce((latest, { committedAt }) => Math.max(latest, committedAt), 0);
@@ -73,7 +103,7 @@ async function sampleOf(
   const partitions =
     group.type === 'share'
       ? await sharedPartitions(broker, group)
-      : await runInSlices(ownedPartitions(registry, group, offsets, positions));
+      : await runInSlices(ownedPartitions(registry, group, offsets, fetches));
   return { ...sample, partitions };
 }
 
@@ -81,20 +111,20 @@ function* ownedPartitions(
   registry: RegistryView,
   group: GroupDescription,
   offsets: readonly CommittedOffset[],
-  positions: Positions,
+  { positions, sharers }: Fetches,
 ): Steps<AssignedPartition[]> {
   const assigned = yield* membersByLog(group);
-  const commits = new Map(
-    yield* mapInSteps(offsets, (one) => [channelOf(one.topic, one.partition), one] as const),
-  );
+  const commits = yield* commitsByLog(offsets);
   const stored = storedGroup(registry, group.groupId).members as readonly (ClassicMember | ConsumerMember)[];
   // Java's clients send max.poll.interval.ms as their rebalance timeout.
   const timeouts = stored.map((one) => ('profile' in one ? one.profile : one).rebalanceTimeoutMs);
   const workMsMax = timeouts.reduce((longest, ms) => Math.max(longest, ms), 0);
   const partitions = yield* mapInSteps([...assigned], ([log, { member, topic, partition }]) => {
     const commit = commits.get(log);
-    const candidates = positions.get(`${log} ${clientKeyOf(member.clientId, member.host)}`) ?? [];
-    const progress = progressOf(commit?.offset, positionOfMember(candidates, commit?.offset));
+    const key = `${log} ${clientKeyOf(member.clientId, member.host)}`;
+    const rivals = (sharers.get(key) ?? []).filter(({ id }) => id !== group.groupId).map((one) => one.commit);
+    const position = positionOfMember(positions.get(key) ?? [], commit?.offset, rivals);
+    const progress = progressOf(commit?.offset, position);
     return (
       progress && {
         topic,

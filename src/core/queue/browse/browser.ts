@@ -90,10 +90,13 @@ export class Browser {
       const at = orders.findIndex(
         (order) => order.sequence === one.sequence && order.enqueuedAt === enqueuedAt,
       );
-      outcomes[at] =
+      const counts = state === 'in-flight' ? this.#countsOfHolder(one) : undefined;
+      const outcome: TakeOutcome =
         state === 'in-flight' && !(request.inFlight === 'take' && this.#isLeased(one))
           ? { status: state }
           : await this.#takeOne(search, one, orders[at] as TakeOrder, request);
+      if (counts !== undefined && outcome.status === 'taken') counts.taken++;
+      outcomes[at] = outcome;
     });
     await Promise.all(taking);
     this.#parts.serveDirty();
@@ -101,6 +104,13 @@ export class Browser {
       this.#core.pipeline.whenDurable({ position: -1, commit, lose }),
     );
     return outcomes;
+  }
+
+  /** See `CountedConsumer.taken`. Undefined for a lease that has a deadline. */
+  #countsOfHolder({ slot }: Found): { taken: number } | undefined {
+    const { queues } = this.#core;
+    if (queues.deadlines.of(slot) !== undefined || queues.queueOf(slot).lock !== undefined) return undefined;
+    return queues.queueOf(slot).groupedQueue.receivers?.countsOf(queues.table.holder(slot));
   }
 
   /** False while the message is being read for a delivery or a move, and for an early delivery that is not durable yet. */

@@ -78,7 +78,10 @@ export class Leases {
     }
     const counts = groupedQueue.receivers?.countsOf(content.holder);
     groupedQueue.delivered += out.length;
-    if (counts !== undefined) counts.delivered += out.length;
+    if (counts !== undefined) {
+      counts.delivered += out.length;
+      counts.taken = 0;
+    }
     if (auto) {
       if (counts !== undefined) counts.acknowledged += out.length;
       groupedQueue.acknowledged += out.length;

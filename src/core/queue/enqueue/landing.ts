@@ -18,9 +18,9 @@ interface OriginRules {
 export const ORIGINS = {
   /** A client's send. Its sender is told if the queue is deleted. */
   sender: { isSent: true, isDropped: false, staysInJournal: false },
-  /** A log's fan-out, or another partition's outbox. */
+  /** A log's fan-out, or a send through another partition's outbox. */
   relay: { isSent: true, isDropped: true, staysInJournal: false },
-  /** Another queue of this partition. */
+  /** Another queue of any partition. */
   move: { isSent: false, isDropped: true, staysInJournal: false },
   /** A dead letter's route. */
   route: { isSent: false, isDropped: true, staysInJournal: true },

@@ -89,6 +89,13 @@ export class LiveQueueSample implements QueueSample {
     return this.#queue.receivers?.allCounts() ?? NONE;
   }
 
+  consumersWithTakenLeases(): readonly CountedConsumer[] {
+    return this.#queue.consumers.flatMap(({ holder, credit, creditBytes }) => {
+      const counts = credit <= 0 || creditBytes <= 0 ? this.countsOf(holder) : undefined;
+      return counts !== undefined && counts.taken > 0 ? [counts] : [];
+    });
+  }
+
   countsOf(holder: number): CountedConsumer | undefined {
     return this.#queue.receivers?.countsOf(holder);
   }

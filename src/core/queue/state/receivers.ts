@@ -56,6 +56,7 @@ export class Receivers {
       delivered: 0,
       acknowledged: 0,
       returned: 0,
+      taken: 0,
       highestAcknowledged: 0,
     };
     this.#counts.set(counts.holder, counts);

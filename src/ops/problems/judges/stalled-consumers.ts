@@ -15,11 +15,12 @@ type Facts = FactsByCode['consumer-stalled'];
 /** Finds consumers that acknowledge nothing: they keep their deliveries, or all of them come back. */
 export class StalledConsumers implements QueueJudge<Facts> {
   readonly #holding = new HoldingConsumers();
+  readonly #taken = new TakenLeases();
   readonly #queue = new FailingQueue();
   readonly #failing = new FailingConsumers();
 
   judge(moment: QueueMoment): readonly Facts[] {
-    const held = this.#holding.judge(moment);
+    const held = [...this.#holding.judge(moment), ...this.#taken.judge(moment)];
     const ofQueue = this.#queue.judge(moment);
     const ofConsumer = this.#failing.judge(moment);
     return [...held, ...(ofQueue.length > 0 ? ofQueue : ofConsumer)];
@@ -56,6 +57,35 @@ class HoldingConsumers implements QueueJudge<Facts> {
       const client =
         patience.isOver(since, now) && holdsUp(holding, moment) && clientHolding(queue, holding.first);
       if (client) found.push({ ...client, cause: 'held', since, held: holding.count, waiting: queue.ready });
+    }
+    this.#byHolder = byHolder.size === 0 ? undefined : byHolder;
+    return found;
+  }
+}
+
+/** Finds consumers whose prefetch is used up by messages that an operator has moved or discarded, and that they have not settled. */
+class TakenLeases implements QueueJudge<Facts> {
+  #byHolder: ReadonlyMap<number, { readonly since: number; readonly delivered: number }> | undefined;
+
+  judge({ now, queue, patience }: QueueMoment): readonly Facts[] {
+    const blocked = queue.ready === 0 ? [] : queue.consumersWithTakenLeases();
+    const byHolder = new Map<number, { readonly since: number; readonly delivered: number }>();
+    const found: Facts[] = [];
+    for (const { holder, consumer, connection, delivered, taken } of blocked) {
+      if (connection === undefined || queue.holdings.some((one) => one.holder === holder)) continue;
+      const last = this.#byHolder?.get(holder);
+      const since = last?.delivered === delivered ? last.since : now;
+      byHolder.set(holder, { since, delivered });
+      if (patience.isOver(since, now))
+        found.push({
+          consumer,
+          connection,
+          cause: 'held',
+          isTaken: true,
+          since,
+          held: taken,
+          waiting: queue.ready,
+        });
     }
     this.#byHolder = byHolder.size === 0 ? undefined : byHolder;
     return found;

@@ -156,3 +156,35 @@ it('an application that fails on the first record of two partitions is one probl
   ]);
   expectHarmless(seen);
 });
+
+it.each([
+  ['has not committed either', 0],
+  ['has committed', 1],
+])(
+  'a member that never commits is not blamed for a stuck group with its client id that %s',
+  async (_, finished) => {
+    const app = await openApplication(1);
+    const { scene } = app;
+    await app.send(1);
+    await app.start();
+    await app.work(finished);
+    await app.send(1);
+    await app.work(0);
+    const working = new Kafka({
+      brokers: [`127.0.0.1:${scene.port('kafka')}`],
+      logLevel: logLevel.NOTHING,
+    }).consumer({
+      groupId: `${scene.name}-working`,
+    });
+    onTestFinished(() => void working.disconnect());
+    let seen = 0;
+    await working.subscribe({ topic: scene.name, fromBeginning: true });
+    await working.run({ autoCommit: false, eachMessage: () => Promise.resolve(void seen++) });
+    const problems = await scene.steps(6, async () => {
+      await app.send(1);
+      await expect.poll(() => seen, PATIENTLY).toBe(app.counts.sent);
+    });
+    expect(problems.filter(({ resource }) => resource.name !== scene.name)).toEqual([]);
+    if (finished > 0) expect(problems.at(-1)).toMatchObject({ code: 'partition-blocked' });
+  },
+);

@@ -122,10 +122,13 @@ it.each(['classic', 'stream'])('marks the route that leaves a paused %s queue on
   const { api, name } = scene;
   const { id } = await api.create('amqp-queue', { name, arguments: { 'x-queue-type': type } });
   await api.create('native-queue', { name: `${name}-to` });
-  await api.create('route', { from: amqp.channelOf(name), to: `${name}-to` });
+  const route = await api.create('route', { from: amqp.channelOf(name), to: `${name}-to` });
   const edges = async () => (await api.call<Json<'Topology'>>('GET', `topology?search=${name}`)).edges;
   await act(scene, 'pause', 'amqp-queue', id);
   expect(await edges()).toMatchObject([{ relation: 'route', inactive: 'paused' }]);
+  expect(await api.get('route', route.id)).toMatchObject({
+    problems: [{ code: 'paused', message: expect.stringMatching(/^Its source, .* has been paused/) }],
+  });
   await act(scene, 'resume', 'amqp-queue', id);
   expect((await edges()).map(({ inactive }) => inactive)).toEqual([undefined]);
 });
