@@ -86,12 +86,7 @@ export async function detailOf(view: ResourceView, resource: Resource): Promise<
       view.descriptionOf(kind).edge === undefined
         ? problems.at(graph.nodeOf(resource), view.statsOf(resource))
         : resource.flow !== undefined || view.whyWaiting(resource) !== undefined
-          ? [
-              ...routeProblems(view, resource),
-              ...linked.flatMap(({ link, node }) =>
-                link.relation === 'source' ? pausedSource(view, node) : [],
-              ),
-            ]
+          ? [...routeProblems(view, resource), ...pausedSource(view, linked)]
           : [
               ...problems.ofCarrier(resource),
               ...linked

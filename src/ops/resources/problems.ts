@@ -24,7 +24,7 @@ import { HeldDeadLetters } from './held-dead-letters.ts';
 import { Paths, type DeadLetterSources } from './paths.ts';
 import { STRAY_QUEUE } from './stray-queues.ts';
 import { routingOf, type ResourceStats, type ResourceView } from './view.ts';
-import type { Resource } from '../../connectors/kit/resources/resources.ts';
+import type { Resource, ResourceLink } from '../../connectors/kit/resources/resources.ts';
 
 /** A consumer may be away for this long: between two polls, during a restart, or before its first message. */
 const ABSENCE_MS_MAX = 60_000;
@@ -88,10 +88,15 @@ function pauseProblems(view: ResourceView, resource: Resource, subject: string):
 }
 
 /** For a route's own page. The list has the pause at its source. */
-export function pausedSource(view: ResourceView, { resource, type, name }: GraphNode): readonly Problem[] {
-  return resource === undefined
-    ? []
-    : pauseProblems(view, resource, `Its source, the ${type} '${name}', has`);
+export function pausedSource(
+  view: ResourceView,
+  linked: readonly { readonly link: ResourceLink; readonly node: GraphNode }[],
+): readonly Problem[] {
+  return linked.flatMap(({ link, node: { resource, type, name } }) =>
+    link.relation === 'source' && resource !== undefined
+      ? pauseProblems(view, resource, `Its source, the ${type} '${name}', has`)
+      : [],
+  );
 }
 
 function headerProblems(view: ResourceView, queue: Resource): readonly Problem[] {

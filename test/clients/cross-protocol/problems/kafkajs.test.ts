@@ -179,7 +179,13 @@ it.each([
     onTestFinished(() => void working.disconnect());
     let seen = 0;
     await working.subscribe({ topic: scene.name, fromBeginning: true });
-    await working.run({ autoCommit: false, eachMessage: () => Promise.resolve(void seen++) });
+    await working.run({
+      autoCommit: false,
+      eachMessage: () =>
+        Promise.resolve().then(() => {
+          seen++;
+        }),
+    });
     const problems = await scene.steps(6, async () => {
       await app.send(1);
       await expect.poll(() => seen, PATIENTLY).toBe(app.counts.sent);
