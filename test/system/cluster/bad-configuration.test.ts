@@ -182,7 +182,8 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
         const result = await others[0].cli('config', '--config', file, '--against-broker');
         return result.code !== 1 && result;
       }, PATIENTLY);
-      const [, reason = ''] = /^polymq: (?!warning: )(.+)/m.exec(error) ?? [];
+      // The nodes get their values without a file, so their refusals name none.
+      const [, reason = ''] = /^polymq: (?!warning: )(?:config-\d+\.json: )?(.+)/m.exec(error) ?? [];
       expect([code, reason === '']).toEqual([2, false]);
       const refused = async (count: number): Promise<void> => {
         const nodes = Array.from({ length: count }, () => cluster.start(quick(values)));
@@ -219,7 +220,7 @@ describe.skipIf(natsMissing !== undefined)('a bad configuration', PATIENTLY, () 
     const one = { 'nats.partitions': 1 };
     const refused = new Node({ ...PLAIN, ...cluster.place, ...one }, {});
     expect(await check(one)).toMatchObject(outcome(2, (await refused.refusal) ?? 'a refusal'));
-    expect(await check({ 'nats.partitions': 2 })).toMatchObject({ code: 0, error: '' });
+    expect(await check({ 'nats.partitions': 2 })).toMatchObject({ code: 0, error: 'Plan: no changes.\n' });
 
     const other = { 'nats.name': 'mistyped' };
     expect(await check(other)).toMatchObject(outcome(0, 'would begin an empty one'));

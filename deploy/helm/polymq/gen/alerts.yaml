@@ -28,6 +28,16 @@ groups:
             Start the consumers, or check why they cannot connect. If the queue is no longer used, delete it or the subscription
             or binding that fills it.
 
+      - alert: PolymqQueuePaused
+        expr: max by (job, queue) (polymq_queue_paused) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The deliveries of {{ $labels.queue }} have been paused for more than 15 minutes.'
+          description: >-
+            Its time to live, its retention and its length limit still apply. When the reason for the pause is gone, run
+            `polymq resume {{ $labels.queue }}`.
+
       - alert: PolymqDeadLetters
         expr: sum by (job, queue) (increase(polymq_queue_dead_letters_total[10m])) > 0
         labels: { severity: warning }
