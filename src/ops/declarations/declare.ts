@@ -7,6 +7,7 @@ import {
 } from '../../connectors/kit/declared/declared-kinds.ts';
 import { BROKER_ITSELF } from '../../core/access/own-authority.ts';
 import { invalidArgument } from '../../core/errors.ts';
+import { performInBatches, type Pass } from './batches.ts';
 import { claimOf, IMPLIED, keyOf, LEFT_OVER } from './marks.ts';
 import { MissingLinks, type Dependent } from './references.ts';
 import type { Run } from './run.ts';
@@ -45,28 +46,30 @@ export class Declarer {
     for (const item of items)
       if (item.isSettled && item.id !== undefined && item.claim !== IMPLIED)
         this.#declared.getOrInsert(keyOf({ kind: item.kind, id: item.id }), item);
-    const deferred: Existing[] = [];
-    const declare = (item: Item): Promise<void> =>
-      this.#attempt(item, async () => {
-        const existing = await this.#create(item);
-        if (item.withoutReferences === undefined) await this.#finish(existing);
-        else deferred.push(existing);
-      });
+    const deferred = new Map<Item, Existing>();
+    const declare = async (item: Item): Promise<void> => {
+      const existing = await this.#create(item);
+      if (item.withoutReferences === undefined) await this.#finish(existing);
+      else deferred.set(item, existing);
+    };
     const temporary: Item[] = [];
-    for (const item of items) {
-      await run.yieldTurn();
-      const replacements = this.#replacements;
-      if (!this.#isSettled(item)) await declare(item);
-      // An auto-delete exchange ends with the last queue that was bound to it.
-      if (this.#replacements > replacements)
-        for (const one of temporary) if (run.parts.kinds.present(one) === undefined) await declare(one);
-      if (this.#isTemporary(item)) temporary.push(item);
-      run.advance();
-    }
-    for (const existing of deferred) {
-      await run.yieldTurn();
-      await this.#attempt(existing.item, () => this.#finish(existing));
-    }
+    let replacements = 0;
+    await performInBatches(run, items, {
+      ...this.#pass((item) => (this.#isSettled(item) ? undefined : declare(item))),
+      afterBatch: async (batch) => {
+        // An auto-delete exchange ends with the last queue that was bound to it.
+        if (this.#replacements > replacements)
+          for (const one of temporary)
+            if (run.parts.kinds.present(one) === undefined) await this.#attempt(one, () => declare(one));
+        replacements = this.#replacements;
+        for (const item of batch) {
+          if (this.#isTemporary(item)) temporary.push(item);
+          run.advance();
+        }
+      },
+    });
+    const finish = (item: Item): Promise<void> => this.#finish(deferred.get(item) as Existing);
+    await performInBatches(run, deferred.keys(), this.#pass(finish));
     await this.#checkLinks();
   }
 
@@ -84,6 +87,19 @@ export class Declarer {
       if (isRemoved)
         await this.#attempt(item, () => kind.create(itself, item.withoutReferences ?? item.definition));
     }
+  }
+
+  #pass(perform: Pass<Item>['perform']): Pass<Item> {
+    const run = this.#run;
+    const { kinds, rehearsed } = run.parts;
+    const isSimple = (item: Item): boolean => rehearsed.has(item) || (item.isSettled && rehearsed.size > 0);
+    return {
+      perform,
+      batchKeyOf: (item) => (isSimple(item) && this.#kindOf(item).isOrdered !== true ? item : undefined),
+      refuse: (item, caught) => run.refuse(item, kinds.get(item.kind).group, caught),
+      nameOf: placeOf,
+      nameOfStep: ({ file, place = '' }) => placeOf({ file, place }),
+    };
   }
 
   #isSettled(item: Item): boolean {
@@ -168,6 +184,8 @@ export class Declarer {
         rival,
         changes.map(({ field }) => field),
       );
+    // Two declarations without an id may be of one resource, and then only the first has created it.
+    if (replaced === undefined && (item.id !== undefined || before === undefined)) run.simpleSteps.add(item);
     const isNewClaim = claimOf(run.parts.marks.get(keyOf({ kind: item.kind, id })), item.file) === undefined;
     if (changes?.length === 0 && replaced === undefined) {
       if (item.claim === IMPLIED && run.parts.marks.get(keyOf({ kind: item.kind, id })) === undefined) return;

@@ -10,7 +10,7 @@ import { Kinds } from './kinds.ts';
 import { MarkWriter } from './mark-writer.ts';
 import { FILE_KIND, keyOf, type FileRecord } from './marks.ts';
 import { Remover } from './remove.ts';
-import { Run, type RunParts } from './run.ts';
+import { Run, type RunParts, type SimpleSteps } from './run.ts';
 import { survey, type Survey } from './survey.ts';
 import {
   NO_OUTCOME,
@@ -61,6 +61,13 @@ export interface Applied extends Outcome {
   readonly unrecorded?: BrokerError;
 }
 
+interface Rehearsal {
+  readonly planned: Outcome;
+  readonly rehearsed: SimpleSteps;
+}
+
+const NO_STEPS: SimpleSteps = new Set();
+
 /** Its methods must not run at the same time. */
 export class Reconciler {
   readonly #parts: ReconcilerParts;
@@ -71,7 +78,7 @@ export class Reconciler {
 
   /** What `apply` would do now. */
   async plan(edit: Edit): Promise<Outcome> {
-    return this.#rehearse(edit, await this.#survey(edit));
+    return (await this.#rehearse(edit, await this.#survey(edit))).planned;
   }
 
   /** Finds out which of the steps that wait for another resource would be done with `prunes`, because that resource would go too. */
@@ -93,10 +100,8 @@ export class Reconciler {
       found.leaving.some(({ files }) => files.some((file) => stops({ file, isUnchanged: true })));
     // A broker that is thrown away after a failure is its own scratch copy.
     const isOwnScratch = isStarting && broker.isDisposable;
-    const planned =
-      needsRehearsal && !isOwnScratch
-        ? await this.#rehearse(edit, found)
-        : { ...NO_OUTCOME, refusals: found.refusals };
+    const { planned, rehearsed } =
+      needsRehearsal && !isOwnScratch ? await this.#rehearse(edit, found) : unrehearsed(found);
     if (planned.refusals.some(stops) && !isOwnScratch)
       return { ...planned, isApplied: false, stopping: planned.refusals.filter(stops) };
 
@@ -111,7 +116,13 @@ export class Reconciler {
         failures.push(error);
       },
     );
-    const parts = { target: live, kinds: found.kinds, marks, pause: isStarting ? undefined : pause };
+    const parts = {
+      target: live,
+      kinds: found.kinds,
+      marks,
+      rehearsed,
+      pause: isStarting ? undefined : pause,
+    };
     const run = await this.#run(edit, found, 'applying', parts).finally(() =>
       marks.flush().catch((error: unknown) => failures.push(error)),
     );
@@ -133,14 +144,16 @@ export class Reconciler {
   }
 
   /** Runs the edit on a copy of the definitions, so that a plan comes from the code that acts. */
-  async #rehearse(edit: Edit, found: Survey): Promise<Outcome> {
+  async #rehearse(edit: Edit, found: Survey): Promise<Rehearsal> {
     if (found.leaving.length === 0 && found.items.every(({ isSettled }) => isSettled))
-      return { ...NO_OUTCOME, refusals: found.refusals };
+      return unrehearsed(found);
     return this.#parts.broker.withScratch(async (target) => {
       const kinds = await Kinds.load(target, new Set(found.kinds.groups.keys()));
       await copyTransients(found, kinds);
       const marks = new MarkWriter(target.broker, false);
-      return outcomeOf(await this.#run(edit, found, 'planning', { target, kinds, marks, pause: undefined }));
+      const parts = { target, kinds, marks, rehearsed: NO_STEPS, pause: undefined };
+      const run = await this.#run(edit, found, 'planning', parts);
+      return { planned: outcomeOf(run), rehearsed: run.simpleSteps };
     });
   }
 
@@ -148,7 +161,7 @@ export class Reconciler {
     { caller, prunes, onProgress }: Edit,
     found: Survey,
     phase: Progress['phase'],
-    parts: Pick<RunParts, 'target' | 'kinds' | 'marks' | 'pause'>,
+    parts: Pick<RunParts, 'target' | 'kinds' | 'marks' | 'rehearsed' | 'pause'>,
   ): Promise<Run> {
     const { broker, leads } = this.#parts;
     const clientOn = ({ gate }: Target): Authority =>
@@ -181,6 +194,10 @@ export class Reconciler {
     if (phase === 'planning' || !broker.hasMessages) await declarer.tryPostponed();
     return run;
   }
+}
+
+function unrehearsed({ refusals }: Survey): Rehearsal {
+  return { planned: { ...NO_OUTCOME, refusals }, rehearsed: NO_STEPS };
 }
 
 function outcomeOf({ steps, waiting, refusals, adopted }: Run): Outcome {

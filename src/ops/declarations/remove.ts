@@ -1,6 +1,7 @@
 // The second half of a run: removes the resources that have left their files, as far as no message is lost and nothing else needs them.
 import type { Present } from '../../connectors/kit/declared/declared-kinds.ts';
 import { invalidArgument } from '../../core/errors.ts';
+import { performInBatches } from './batches.ts';
 import { IMPLIED, keyOf, LEFT_OVER, type Mark } from './marks.ts';
 import type { Dependent } from './references.ts';
 import type { Run } from './run.ts';
@@ -34,7 +35,9 @@ export class Remover {
     const run = this.#run;
     for (const leaving of run.parts.survey.leaving) {
       await run.yieldTurn();
-      await this.#attempt(leaving.mark, leaving.files[0] ?? '', () => this.#examine(leaving));
+      await this.#examine(leaving).catch((caught: unknown) =>
+        this.#refuse(leaving.mark, leaving.files[0] ?? '', caught),
+      );
     }
     // Each resource that stays may keep the ones to which it links.
     for (let size = -1; size !== this.#going.size;) {
@@ -52,32 +55,41 @@ export class Remover {
   async #removeOfKind(all: readonly Undeclared[]): Promise<void> {
     const run = this.#run;
     for (let left = all, isLastRound = false; left.length > 0;) {
-      const kept: Undeclared[] = [];
-      for (const one of left) {
-        await run.yieldTurn();
-        const { kind, id } = one.mark;
-        if (!isLastRound && run.parts.kinds.get(kind).declared.whyKept?.(id) !== undefined) kept.push(one);
-        else {
-          await this.#attempt(one.mark, one.file, () => this.#remove(one));
-          run.advance();
-        }
-      }
-      isLastRound = kept.length === left.length;
-      left = kept;
+      const kept = new Set<Undeclared>();
+      const isKept = ({ mark: { kind, id } }: Undeclared): boolean =>
+        !isLastRound && run.parts.kinds.get(kind).declared.whyKept?.(id) !== undefined;
+      await performInBatches(run, left, {
+        batchKeyOf: (one) => (this.#mayJoinBatch(one) ? one.mark : undefined),
+        perform: (one) => (isKept(one) ? void kept.add(one) : this.#remove(one)),
+        refuse: (one, caught) => this.#refuse(one.mark, one.file, caught),
+        nameOf: ({ mark }) => mark.id,
+        nameOfStep: ({ id }) => id,
+        afterBatch(batch) {
+          for (const one of batch) if (!kept.has(one)) run.advance();
+        },
+      });
+      isLastRound = kept.size === left.length;
+      left = [...kept];
     }
   }
 
-  async #attempt(mark: Mark, file: string, work: () => Promise<void>): Promise<void> {
-    try {
-      await work();
-    } catch (caught) {
-      const { kinds } = this.#run.parts;
-      const present = kinds.present(mark);
-      const what = present === undefined || this.#run.sees(present) ? ` '${mark.name}'` : '';
-      const place = `the ${kinds.get(mark.kind).declared.type}${what}, which is no longer declared`;
-      this.#going.delete(keyOf(mark));
-      this.#run.refuse({ file, place, isUnchanged: true }, mark.group, caught);
-    }
+  /** A resource stays if one that links to it stays, so the outcome of its own kind's removals must be known first. */
+  #mayJoinBatch({ mark, dependents }: Undeclared): boolean {
+    const { kinds, rehearsed } = this.#run.parts;
+    return (
+      rehearsed.has(keyOf(mark)) &&
+      kinds.get(mark.kind).declared.isOrdered !== true &&
+      dependents.every(({ kind }) => kind !== mark.kind)
+    );
+  }
+
+  #refuse(mark: Mark, file: string, caught: unknown): void {
+    const { kinds } = this.#run.parts;
+    const present = kinds.present(mark);
+    const what = present === undefined || this.#run.sees(present) ? ` '${mark.name}'` : '';
+    const place = `the ${kinds.get(mark.kind).declared.type}${what}, which is no longer declared`;
+    this.#going.delete(keyOf(mark));
+    this.#run.refuse({ file, place, isUnchanged: true }, mark.group, caught);
   }
 
   async #examine({ mark: surveyed, files, mayBeSkipped }: Leaving): Promise<void> {
@@ -183,6 +195,7 @@ export class Remover {
       return;
     }
     marks.set(keyOf(mark), undefined);
+    run.simpleSteps.add(keyOf(mark));
     run.record(this.#stepOf(one));
   }
 

@@ -10,10 +10,13 @@ import type { Kinds } from './kinds.ts';
 import type { MarkWriter } from './mark-writer.ts';
 import { keyOf } from './marks.ts';
 import { Dependents, type Dependent } from './references.ts';
-import type { Survey } from './survey.ts';
+import type { Item, Survey } from './survey.ts';
 import type { Outcome, Refusal, Step, Target } from './types.ts';
 
 const DEPENDENTS_NAMED_MAX = 3;
+
+/** The declarations that needed no replacement, and the keys of the resources that were removed. They may run in batches. */
+export type SimpleSteps = ReadonlySet<Item | string>;
 
 export interface RunParts {
   /** Of `live`. */
@@ -27,6 +30,8 @@ export interface RunParts {
   /** Whose rights apply on `target`. */
   readonly client: Authority;
   readonly senderId: string;
+  /** `simpleSteps` of this edit's rehearsal. Empty if there was none, or this is it. */
+  readonly rehearsed: SimpleSteps;
   /** Removes and replaces also what holds messages. */
   readonly prunes: boolean;
   /** False where `live` is itself a copy without messages. */
@@ -47,6 +52,7 @@ export class Run implements Outcome {
   readonly waiting: Step[] = [];
   readonly refusals: Refusal[];
   adopted = 0;
+  readonly simpleSteps = new Set<Item | string>();
   /** By the key of a resource: the declared resources that have got a link to it in this run. */
   readonly newDependents = new Map<string, Dependent[]>();
   readonly #dependents: Dependents;

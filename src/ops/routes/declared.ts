@@ -68,6 +68,8 @@ function routeKind(running: RunningRoutes, { wanted, leaving }: Edit): DeclaredK
   return {
     kind: ROUTE,
     type: ROUTE,
+    // A route may take over from another.
+    isOrdered: true,
     idOf(definition) {
       const gone = leaving.flatMap((name) => stored(name) ?? []);
       return findPredecessor(parts, definition, wanted, gone)?.definition.name ?? nameOf(definition);

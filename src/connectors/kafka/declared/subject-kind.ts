@@ -45,6 +45,8 @@ export function subjectKind(store: SchemaStore, log: Log): DeclaredKind<SubjectD
   return {
     kind: 'kafka-subject',
     type: 'schema subject',
+    // A schema may refer to the latest version of another subject.
+    isOrdered: true,
     idOf: ({ name }) => checkSubject(name),
     present(subject) {
       const live = schemas.recordsOf(subject).filter(isLive);

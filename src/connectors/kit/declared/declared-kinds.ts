@@ -38,6 +38,8 @@ export interface DeclaredKind<D extends Definition = Definition> {
   readonly type: string;
   /** Another kind, of which no resource can exist beside one of this kind with the same id. */
   readonly sharesIdsWith?: string | undefined;
+  /** The result for one resource depends on what has been done to others of this kind, so no two operations run at the same time. */
+  readonly isOrdered?: true;
   /** The id of the resource that a definition describes. Undefined while the server has yet to assign it. */
   idOf(definition: D): string | undefined;
   present(id: string): Present | undefined;

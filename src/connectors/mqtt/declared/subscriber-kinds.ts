@@ -96,6 +96,8 @@ export function sessionKind(services: Services, resources: ConnectorResources): 
       const channels = [session, ...ending].map(({ channel }) => channel);
       await (ifEmpty ? whileEmpty(services, channels, pause, remove) : remove());
     },
+    // A shared subscription ends with the last session that leaves it.
+    isOrdered: true,
     during: (edit) =>
       kindFor(new Map((edit.wanted as readonly SessionDefinition[]).map((one) => [one.name, one]))),
   });
