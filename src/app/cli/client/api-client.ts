@@ -60,6 +60,9 @@ export class ApiRefusal extends CommandFailure {
   }
 }
 
+/** The broker has stopped answering, and may have carried out the request. */
+export class LostConnection extends CommandFailure {}
+
 /** Adds the options for connecting to a running broker to a command. */
 export function addApi(command: Command, { environment }: Terminal): Command {
   const option = (flags: string, text: string, variable: string, fallback?: string): Option => {
@@ -93,6 +96,7 @@ export function addApi(command: Command, { environment }: Terminal): Command {
 export class ApiClient {
   readonly #options: ApiOptions;
   readonly #tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
+  #hasAnswered = false;
 
   constructor(command: Command) {
     this.#options = command.opts();
@@ -195,7 +199,8 @@ export class ApiClient {
     return new Promise((resolve, reject) => {
       const timeout = SILENCE_MS + waitMs;
       send(url, { method, headers, timeout, ...direct, ...this.#tls, ...(signal && { signal }) }, resolve)
-        .on('error', (error) => reject(this.#silence(error)))
+        .on('response', () => (this.#hasAnswered = true))
+        .on('error', (error) => reject(this.#hasAnswered ? this.#brokenOff(error) : this.#silence(error)))
         .on('timeout', function onTimeout(this: { destroy(error: Error): void }) {
           this.destroy(new Error(`timed out after ${timeout / 1000} seconds`));
         })
@@ -214,10 +219,10 @@ export class ApiClient {
     );
   }
 
-  /** The response had begun, so hints about the address or TLS would mislead. */
+  /** The broker has answered before, so hints about the address or TLS would mislead. */
   #brokenOff(error: unknown): CommandFailure {
     const { api } = this.#options;
-    return new CommandFailure(EXIT.failed, [
+    return new LostConnection(EXIT.failed, [
       `Lost the connection to ${api}: ${plainReason(error as ConnectionFailure)}`,
     ]);
   }

@@ -10,6 +10,7 @@ import { fieldsOf, responses } from '../client/response-fields.ts';
 import { countOf, table, type Column } from '../terminal/table.ts';
 import { Warnings, warningsField, warnOfNamesakes } from '../broker/warnings.ts';
 import { printDryRun } from './dry-run.ts';
+import { notePartlyDone } from './partly-done.ts';
 import { escapeLine } from '../../../base/terminal-text.ts';
 
 export const message = v.looseObject(fieldsOf(responses.LogEvent, 'id', 'body', 'bodyEncoding', 'sequence'));
@@ -147,8 +148,8 @@ function moveCommand(program: Command, terminal: Terminal): void {
       const warnings = new Warnings(terminal);
       let done = 0;
       const stopped = (error: unknown): never => {
-        if (done > 0 && json !== true)
-          terminal.error(`At least ${countOf(done)} moved to ${to} before the error.\n`);
+        progress.end();
+        if (json !== true) notePartlyDone(terminal, error, { done, verb: `moved to ${to}` });
         throw error;
       };
       do {

@@ -7,6 +7,7 @@ import { Progress } from '../terminal/progress.ts';
 import { countOf } from '../terminal/table.ts';
 import { printDryRun } from './dry-run.ts';
 import { CALL_MESSAGES_MAX } from './message-commands.ts';
+import { notePartlyDone } from './partly-done.ts';
 
 export const progressFields = {
   examined: v.optional(v.number(), 0),
@@ -62,9 +63,14 @@ export async function take(
   let done = 0;
   let partlyDecoded = 0;
   let cursor: string | undefined;
+  const stopped = (error: unknown): never => {
+    progress.end();
+    if (options.json !== true) notePartlyDone(terminal, error, { done, verb });
+    throw error;
+  };
   do {
     const part = body.refs && refs.splice(0, Math.min(body.rate ?? Infinity, CALL_MESSAGES_MAX));
-    const step = await api.post(takeStep, path, { ...body, refs: part, cursor });
+    const step = await api.post(takeStep, path, { ...body, refs: part, cursor }).catch(stopped);
     for (const one of step.results) {
       if (options.json === true) terminal.out(`${JSON.stringify(one)}\n`);
       const isInTransit = one.status === options.state;
