@@ -251,6 +251,8 @@ export interface ReceiveRequest extends Receiver {
 export interface ConsumerProfile {
   /** The most unacknowledged messages that it accepts; 0 or `Infinity` = no limit. */
   readonly prefetch: number;
+  /** The deliveries that count against its prefetch. They include those whose messages an operator has moved or discarded. */
+  readonly unacknowledged?: () => number;
   /** Why it takes no messages at the moment, and until when. A consumer that cancels during a pause counts as paused until this ends. */
   readonly pause?: () => { readonly reason: string; readonly until?: number } | undefined;
   /** For a message that the consumer has taken and set aside: the paused destination for which the message is kept. */

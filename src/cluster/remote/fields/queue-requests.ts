@@ -124,6 +124,7 @@ export const CONSUME_REQUEST = {
 export const CONSUMER_PROFILE = {
   prefetch: SENT,
   pause: local('A function, for the reasons that operators see'),
+  unacknowledged: local('As for `pause`'),
   heldFor: local('As for `pause`'),
 } satisfies FieldTable<ConsumerProfile>;
 

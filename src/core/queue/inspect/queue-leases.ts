@@ -83,7 +83,7 @@ export class QueueLeases {
         kind: 'consumer',
         ...namesOf(request),
         prefetch: prefetchOf(request.profile?.prefetch ?? request.credit),
-        unacknowledged: this.countOf(holder),
+        unacknowledged: this.#unacknowledgedOf(holder, request.profile),
         paused: isStandby ? 'another consumer is the single active one' : request.profile?.pause?.()?.reason,
       };
     });
@@ -91,7 +91,7 @@ export class QueueLeases {
       kind: 'consumer',
       ...namesOf(one),
       prefetch: prefetchOf(one.profile.prefetch),
-      unacknowledged: this.countOf(one.holder),
+      unacknowledged: this.#unacknowledgedOf(one.holder, one.profile),
       paused: one.profile.pause?.()?.reason,
     }));
     const pollers = (receivers?.pollers() ?? [])
@@ -105,6 +105,11 @@ export class QueueLeases {
         lastPollAt: one.lastPollAt,
       }));
     return [...registered, ...paused, ...pollers].slice(0, RECEIVERS_MAX);
+  }
+
+  /** A consumer has not got the leases that are on their way to it, and keeps the deliveries whose leases an operator has taken. */
+  #unacknowledgedOf(holder: number, profile: ConsumerProfile | undefined): number {
+    return Math.max(this.countOf(holder), profile?.unacknowledged?.() ?? 0);
   }
 }
 

@@ -44,6 +44,15 @@ describe('a consumer whose message an operator has taken', () => {
     expect(await scene.step()).toEqual([]);
   });
 
+  it.each([amqp, stomp])('has that message unacknowledged until it settles it ($name)', async (protocol) => {
+    const { scene, consumer, held } = await open(protocol, 'discard');
+    const get = async () => (await runCli(scene.server, ['resources', 'get', 'amqp-queue', scene.name])).out;
+    expect(await get()).toContain('prefetch 1, 1 unacknowledged');
+    await runCli(scene.server, ['discard', protocol.channelOf(scene.name), '--all', '--yes']);
+    await consumer.ack(held);
+    await expect.poll(get, { timeout: 30_000 }).toContain('prefetch 1, 0 unacknowledged');
+  });
+
   it('is not blamed for that message once it has settled it', async () => {
     const { scene, consumer, held } = await open(amqp, 'discard');
     await consumer.ack(held);

@@ -89,6 +89,7 @@ export class Consumer {
       get prefetch(): number {
         return options.noAck ? 0 : Math.min(options.prefetch, channel.sharedPrefetch || Infinity);
       },
+      unacknowledged: () => this.unacked,
       pause: () => {
         const reason = this.#hasEnded ? undefined : channel.pauseReason();
         return reason === undefined ? undefined : { reason };
