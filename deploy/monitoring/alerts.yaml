@@ -27,14 +27,14 @@ groups:
             or binding that fills it.
 
       - alert: PolymqQueuePaused
-        expr: max by (job, queue) (polymq_queue_paused) == 1
+        expr: max by (job, queue, group) (polymq_queue_paused) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'The deliveries of {{ $labels.queue }} have been paused for more than 15 minutes.'
+          summary: 'The deliveries of {{ or $labels.queue $labels.group }} have been paused for more than 15 minutes.'
           description: >-
             Its time to live, its retention and its length limit still apply. When the reason for the pause is gone, run
-            `polymq resume {{ $labels.queue }}`.
+            `polymq resume {{ with $labels.group }}kafka-group {{ . }}{{ else }}{{ $labels.queue }}{{ end }}`.
 
       - alert: PolymqDeadLetters
         expr: sum by (job, queue) (increase(polymq_queue_dead_letters_total[10m])) > 0

@@ -30,7 +30,7 @@ export class MetricSet {
 
   /** Reads every value at once, and then formats these metrics and `more` in slices. The first call loads prom-client. */
   async render(more: readonly MetricFamily[] = []): Promise<string> {
-    const families = [...this.#readers.map((read) => read()), ...more];
+    const families = merged([...this.#readers.map((read) => read()), ...more]);
     // prom-client's default registry is global, and one process can run several brokers.
     const registry = new (loadRegistry())();
     const texts: string[] = [];
@@ -50,6 +50,16 @@ export class MetricSet {
     const current = type === 'gauge' ? samples : neverFalling(samples);
     this.#readers.push(() => ({ name: `polymq_${name}`, help, type, samples: current() }));
   }
+}
+
+/** A connector may add series to a metric of the broker, which keeps its help text. */
+function merged(families: readonly MetricFamily[]): Iterable<MetricFamily> {
+  const byName = new Map<string, MetricFamily>();
+  for (const family of families) {
+    const first = byName.get(family.name);
+    byName.set(family.name, first ? { ...first, samples: [...first.samples, ...family.samples] } : family);
+  }
+  return byName.values();
 }
 
 /** Loading all of prom-client would hold the event loop for 60 ms. Its registry alone takes 4 ms. */

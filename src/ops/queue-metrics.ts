@@ -19,7 +19,7 @@ const QUEUE_EVENTS = ['sent', 'delivered', 'acknowledged', 'returned'] as const;
 const SUMMED = [...STATES, ...COUNTED_EVENTS, 'bytes', 'consumers', 'waiters'] as const;
 
 export interface QueueSources {
-  readonly broker: Pick<Broker, 'channelNames' | 'queueStats'>;
+  readonly broker: Pick<Broker, 'channelNames' | 'queueStats' | 'logStats'>;
   readonly stats: () => BrokerStats;
   readonly holdsState?: StateQueueTest;
   /** Message time. */
@@ -60,7 +60,7 @@ class TopQueues {
   }
 }
 
-/** What one scrape keeps of all queues. Its size does not depend on their number. */
+/** What one scrape keeps of all queues. Apart from the pauses, its size does not depend on their number. */
 class QueueSummary {
   count = 0;
   readonly sums = Object.fromEntries(SUMMED.map((key) => [key, 0])) as Record<
@@ -83,7 +83,8 @@ class QueueSummary {
     dropSamples(one).reduce((sum, { value }) => sum + value, 0),
   );
 
-  readonly paused = new TopQueues(QUEUES_WITH_ALERT_SERIES_MAX, (one) => -(one.settings.pausedAt ?? 0));
+  /** The queues and logs that an operator has paused, with the times at which that was done. */
+  readonly #paused = new Map<string, number>();
 
   #logDeadLetters: (readonly [string, number])[] = [];
 
@@ -101,6 +102,16 @@ class QueueSummary {
     return Array.from(counts, ([queue, value]) => ({ labels: { queue }, value }));
   }
 
+  addPause(channel: string, pausedAt: number | undefined): void {
+    if (pausedAt !== undefined) this.#paused.set(channel, pausedAt);
+  }
+
+  /** A queue and a log of the same name share one series. */
+  pauseSamples(): MetricSample[] {
+    const longest = [...this.#paused].sort((a, b) => a[1] - b[1]).slice(0, QUEUES_WITH_ALERT_SERIES_MAX);
+    return longest.map(([queue]) => ({ labels: { queue }, value: 1 }));
+  }
+
   add(stats: QueueStats): void {
     this.count++;
     for (const key of SUMMED) this.sums[key] += stats[key] ?? 0;
@@ -108,7 +119,7 @@ class QueueSummary {
     this.oldest.offer(stats);
     this.deadLettering.offer(stats);
     this.busiest.offer(stats);
-    if (stats.settings.pausedAt !== undefined) this.paused.offer(stats);
+    this.addPause(stats.channel, stats.settings.pausedAt);
     if (stats.activity?.dropped !== undefined) this.dropping.offer(stats);
   }
 }
@@ -136,6 +147,9 @@ export class QueueMetrics {
       const stats = broker.queueStats(name, true);
       if (stats !== undefined && holdsState?.(stats) !== true) summary.add(stats);
     });
+    await inSlices(broker.channelNames('log'), (name) =>
+      summary.addPause(name, broker.logStats(name)?.settings.pausedAt),
+    );
     const { deletedQueueEvents: deletedAfter, logDeadLetters } = brokerStats();
     summary.addLogs(logDeadLetters);
     // A queue that was deleted during the scan may or may not be in the sums, so the total is known only within bounds. Staying as
@@ -177,9 +191,9 @@ export class QueueMetrics {
       },
       {
         name: 'polymq_queue_paused',
-        help: `1 for each queue whose deliveries an operator has paused, for the ${QUEUES_WITH_ALERT_SERIES_MAX} longest pauses.`,
+        help: `1 for each queue or stream (label queue) and each Kafka group (label group) that an operator has paused, for the ${QUEUES_WITH_ALERT_SERIES_MAX} longest pauses of each.`,
         type: 'gauge',
-        samples: byQueue(this.#summary.paused.list(), () => 1),
+        samples: this.#summary.pauseSamples(),
       },
       {
         name: 'polymq_queue_dead_letters_total',

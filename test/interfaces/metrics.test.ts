@@ -40,8 +40,9 @@ describe('metrics', () => {
   function metricsOf(depths: ReadonlyMap<string, number>): Metrics {
     const metrics = createMetrics({
       broker: {
-        channelNames: () => [...depths.keys()].map(channelName),
+        channelNames: (kind) => (kind === 'queue' ? [...depths.keys()].map(channelName) : []),
         queueStats: (channel) => stats(channel, depths.get(channel) ?? 0),
+        logStats: () => undefined,
       },
       stats: () => ({
         queues: 1,

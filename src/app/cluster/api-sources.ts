@@ -62,6 +62,7 @@ export function nodeSources(node: ClusterNode, membership: Membership, phase: ()
         for (const partition of own.all()) yield* partition.broker.channelNames(kind);
       },
       queueStats: (name, withActivity) => broker.queueStats(name, withActivity),
+      logStats: (name) => broker.logStats(name),
     },
     partitions: () => own.all().map((partition) => partition.broker),
     stats,

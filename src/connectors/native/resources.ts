@@ -62,6 +62,7 @@ export function nativeResources(broker: Broker, prefixOf: PrefixFinder): Connect
         type: noun,
         role: usesLog ? 'topic' : 'queue',
         linksTo: [],
+        hasDeliveries: true,
         fields: [field('name', 'text', 'A channel name, without white space, *, > or ;.', KEY_FIELD)],
       },
       takesDelay: !usesLog,

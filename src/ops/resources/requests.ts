@@ -78,8 +78,9 @@ async function change(
 }
 
 function kindJson(view: ResourceView, kind: string): Json<'ResourceKind'> {
-  const { protocolName, type, role, fields } = view.descriptionOf(kind);
-  const actions = view.actionsOf(kind, role);
+  const { protocolName, type, role, fields, hasDeliveries } = view.descriptionOf(kind);
+  const canBePaused = role === 'queue' || role === 'reader' || hasDeliveries === true;
+  const actions = [...view.actionsOf(kind, role), ...(canBePaused ? (['pause', 'resume'] as const) : [])];
   return {
     kind,
     protocol: protocolOf(kind),

@@ -6,7 +6,8 @@ import { text } from 'node:stream/consumers';
 import { Kafka, logLevel } from 'kafkajs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { Json } from '../../../src/ops/api/responses/json.ts';
-import { startServer, useServer } from '../../support/broker/server.ts';
+import { runCli } from '../../support/broker/cli.ts';
+import { metricsOf, startServer, useServer } from '../../support/broker/server.ts';
 import { AdminApi } from '../../support/protocol-helpers/admin-api.ts';
 import { amqp } from '../../support/uniform-clients/amqp.ts';
 import type { Client, Protocol } from '../../support/uniform-clients/client.ts';
@@ -185,6 +186,41 @@ it('holds back the events of an Events Store channel, and keeps its retention', 
   expect(await consumer.take(1, 0)).toEqual([]);
   await resume();
   expect(bodiesOf(await take(consumer, 1))).toEqual(['b']);
+});
+
+it('has a series in the metric for a paused queue, stream, log and Kafka group', async () => {
+  await api().create('amqp-queue', { name: 'gauged', arguments: { 'x-queue-type': 'stream' } });
+  await api().create('native-log', { name: 'gauged-log' });
+  await api().create('native-queue', { name: 'gauged-queue' });
+  const wire = await KafkaWireClient.connect(server().address('kafka').port, 'worker');
+  onTestFinished(() => wire.close());
+  const joining = { groupId: 'gauged', memberId: 'm', memberEpoch: 0, subscribedTopicNames: ['none'] };
+  await wire.call('ShareGroupHeartbeat', 1, joining);
+  const all = [
+    actionsOf('amqp-queue', '%2F/gauged'),
+    actionsOf('native-log', 'gauged-log'),
+    actionsOf('native-queue', 'gauged-queue'),
+    actionsOf('kafka-group', 'gauged'),
+  ];
+  const series = async () => (await metricsOf(server())).match(/^polymq_queue_paused.*gauged.*/gm)?.sort();
+  for (const { pause } of all) await pause();
+  expect(await series()).toEqual([
+    'polymq_queue_paused{group="gauged"} 1',
+    'polymq_queue_paused{queue="amqp.default.gauged"} 1',
+    'polymq_queue_paused{queue="gauged-log"} 1',
+    'polymq_queue_paused{queue="gauged-queue"} 1',
+  ]);
+  for (const { resume } of all) await resume();
+  expect(await series()).toBeUndefined();
+});
+
+it('is among the actions of the kinds that can be paused', async () => {
+  const { out } = await runCli(server(), ['resources', 'kinds']);
+  const pausable = out.match(/^\S+(?=.*pause, resume$)/gm);
+  const kinds = ['sqs-queue', 'sns-subscription', 'amqp-queue', 'native-log', 'kafka-group', 'mqtt-session'];
+  expect(pausable).toEqual(expect.arrayContaining(kinds));
+  for (const kind of ['sns-topic', 'amqp-exchange', 'kafka-topic', 'route'])
+    expect(pausable).not.toContain(kind);
 });
 
 it('says what to pause in place of a resource without deliveries', async () => {

@@ -266,6 +266,7 @@ describe('a consumer group as a resource', () => {
     for (const name of ['a', 'b']) {
       await filled(name, own);
       await commit(await wireOf(own), name, name, [1, 2]);
+      await cli(own, `pause kafka-group ${name}`);
     }
     for (const { samples } of await lagMetrics(
       { ownBroker: own.broker, clock: new ManualClock(), placement: LOCAL_PLACEMENT },

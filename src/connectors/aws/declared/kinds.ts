@@ -110,6 +110,7 @@ export const SNS_SUBSCRIPTION: KindDescription = {
   role: 'route',
   linksTo: ['sns-topic', 'sqs-queue'],
   edge: 'subscription',
+  hasDeliveries: true,
   fields: [
     field('topic', 'text', 'The topic to subscribe to.', { ...KEY_FIELD, references: 'sns-topic' }),
     field('queue', 'text', 'The name or ARN of the queue to deliver to. Give a queue, a url or a function.', {

@@ -22,6 +22,8 @@ export interface KindDescription {
   readonly isPolled?: true;
   /** The broker delivers to its targets through a queue that has its channel's name, except straight to other queues. */
   readonly deliversToTargets?: true;
+  /** Its resources can have `deliversFrom`, so that they can be paused. Queues and readers need not say so. */
+  readonly hasDeliveries?: true;
   /** Its resources are parts of others, whose stats count their messages. */
   readonly isNested?: boolean;
   /** The `name` of its definition is a full resource name, by which clients address it. */
