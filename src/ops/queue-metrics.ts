@@ -191,7 +191,7 @@ export class QueueMetrics {
       },
       {
         name: 'polymq_queue_paused',
-        help: `1 for each queue or stream (label queue) and each Kafka group (label group) that an operator has paused, for the ${QUEUES_WITH_ALERT_SERIES_MAX} longest pauses of each.`,
+        help: `1 for each queue or stream (label queue) and each consumer group (label group) that an operator has paused, for the ${QUEUES_WITH_ALERT_SERIES_MAX} longest pauses of each.`,
         type: 'gauge',
         samples: this.#summary.pauseSamples(),
       },
