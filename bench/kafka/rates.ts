@@ -77,8 +77,9 @@ export function measureRates(id: string, workload: Workload, options: BenchOptio
   return withTools((tools) => {
     const takeTurn = async (server: Server, contender: Contender): Promise<Run> => {
       const topic = `${PREFIX}turn-${String(turns++)}`;
-      const produced = await produce(tools, server, topic, loadOf(contender));
-      const consumed = await consume(tools, server, topic, loadOf(contender));
+      const load = loadOf(contender);
+      const produced = await produce(tools, server, topic, load);
+      const consumed = await consume(tools, server, topic, { ...load, seconds: options.seconds });
       await deleteTopic(kafkaPortOf(server), topic);
       syncWorkFolders();
       return { phases: [produced, consumed] };

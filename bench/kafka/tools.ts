@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import { javaTools, withClient, type ClientProcess } from '../harness/client-process.ts';
 import { processSeconds } from '../harness/cpu.ts';
 import { GENERATOR_CORE } from '../harness/process.ts';
-import { phaseBetween, readUsage, type Phase } from '../load/job.ts';
+import { phaseBetween, readUsage, together, type Phase } from '../load/job.ts';
 import { USER } from '../production/shape.ts';
 import { certificateFiles } from '../server/certificate.ts';
 import { kafkaFlags, PLAIN_LOGIN } from '../server/kafka.ts';
@@ -53,16 +53,26 @@ export async function produce(
   return atRate(whole, producedPerSecond(output));
 }
 
-/** Reads a whole topic in a new group with ConsumerPerformance. Throws unless all records arrive. */
+/**
+ * Reads a whole topic with ConsumerPerformance, in one new group after another, until `seconds` have passed. A topic that took
+ * seconds to read once would not fit in the page cache. Throws unless each group gets all records.
+ */
 export async function consume(
   tools: ClientProcess,
   server: Server,
   topic: string,
-  { records }: Load,
+  { records, seconds }: { readonly records: number; readonly seconds: number },
 ): Promise<Phase> {
-  const flags = ['--topic', topic, '--group', topic, '--timeout', String(SILENCE_MS_MAX)];
-  const { output, whole } = await runTool(tools, server, records, ['ConsumerPerformance', ...flags]);
-  return atRate(whole, consumedPerSecond(output, records));
+  const passes: Phase[] = [];
+  let fetchSeconds = 0;
+  while (fetchSeconds < seconds) {
+    const group = `${topic}-${String(passes.length)}`;
+    const flags = ['--topic', topic, '--group', group, '--timeout', String(SILENCE_MS_MAX)];
+    const { output, whole } = await runTool(tools, server, records, ['ConsumerPerformance', ...flags]);
+    passes.push(whole);
+    fetchSeconds += records / consumedPerSecond(output, records);
+  }
+  return atRate(together(passes), (records * passes.length) / fetchSeconds);
 }
 
 /** Reads a whole topic in the share group of its name with ShareConsumerPerformance. Throws unless exactly `records` arrive. */
