@@ -1,3 +1,4 @@
+import type { Loan } from '../base/memory/loan.ts';
 import type { ChannelName } from './channel-name.ts';
 import type { AppendedMessage } from './message.ts';
 import type { Numbered } from './call-types.ts';
@@ -127,6 +128,11 @@ export interface BatchReadRequest {
   readonly committedOnly: boolean;
   /** Supplies the memory that the page's batches are copied into. It does not cross nodes. */
   readonly allocate?: ((bytes: number) => Buffer) | undefined;
+  /**
+   * Lets the page's bodies be views of the journal's cache, which are valid until the loan ends. Other readers share them, so the
+   * caller may overwrite only a field that every reader derives from the batch's header. It does not cross nodes.
+   */
+  readonly loan?: Loan | undefined;
 }
 
 export interface StoredBatch extends BatchHeader {

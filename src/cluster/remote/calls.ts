@@ -109,7 +109,9 @@ export const CALLS = {
   batches: row({
     kind: Ask.batches,
     toPlain(call: BatchCall): BatchCall {
-      return call[0] === 'read' ? [call[0], Object.assign({}, call[1], { allocate: undefined })] : call;
+      return call[0] === 'read'
+        ? [call[0], Object.assign({}, call[1], { allocate: undefined, loan: undefined })]
+        : call;
     },
     run({ partition: { batches } }, call, signalOf): Promise<unknown> {
       if (call[0] === 'settle') {

@@ -1,4 +1,5 @@
 import type { DurationHistogram } from '../../base/duration-histogram.ts';
+import type { Loan } from '../../base/memory/loan.ts';
 import { BrokerError } from '../errors.ts';
 
 /**
@@ -133,6 +134,8 @@ export interface Journal {
    * caller copies it at once, so the journal may reuse its memory.
    */
   peek(position: Position, length: number, isBorrowed?: boolean): Uint8Array | undefined;
+  /** Like `peek`, for a view that stays valid until the loan ends. Undefined unless the loan can take the buffer that has the bytes. */
+  lend?(position: Position, length: number, loan: Loan): Uint8Array | undefined;
   /**
    * Reads from the store, and reads ahead for `peek`. Never returns bytes that are known to be damaged. With `isStreaming`, the
    * caller will soon need a good part of the megabyte that follows.

@@ -25,6 +25,7 @@ export class GuardedJournal implements Journal {
   readonly syncsEveryCommit: boolean;
   // Define each of these only if the inner journal has it, because the core acts differently when one is missing.
   readonly arena?: NonNullable<Journal['arena']>;
+  readonly lend?: NonNullable<Journal['lend']>;
   readonly scan?: NonNullable<Journal['scan']>;
   readonly raiseFormat?: NonNullable<Journal['raiseFormat']>;
   readonly withRoom?: NonNullable<Journal['withRoom']>;
@@ -47,6 +48,7 @@ export class GuardedJournal implements Journal {
     this.givesCheckpointAway = inner.givesCheckpointAway === true;
     this.detectsDamage = inner.detectsDamage === true;
     this.syncsEveryCommit = inner.syncsEveryCommit === true;
+    if (inner.lend !== undefined) this.lend = inner.lend.bind(inner);
     if (inner.scan !== undefined) this.scan = inner.scan.bind(inner);
     const arena = inner.arena?.bind(inner);
     // The core may read a refused entry again, so its arena must not be reused.

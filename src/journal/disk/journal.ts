@@ -1,5 +1,6 @@
 import type { Clock } from '../../base/clock.ts';
 import type { Log } from '../../base/log.ts';
+import type { Loan } from '../../base/memory/loan.ts';
 import { BrokerError } from '../../core/errors.ts';
 import {
   checkEntry,
@@ -214,6 +215,10 @@ export class DiskJournal implements Journal {
 
   peek(position: Position, length: number, isBorrowed?: boolean): Uint8Array | undefined {
     return this.#reader.peek(position, length, isBorrowed);
+  }
+
+  lend(position: Position, length: number, loan: Loan): Uint8Array | undefined {
+    return this.#reader.lend(position, length, loan);
   }
 
   read(position: Position, length: number, isStreaming?: boolean): Promise<Uint8Array> {

@@ -37,6 +37,7 @@ export const BATCH_READ_REQUEST = {
   atLeastOne: SENT,
   committedOnly: SENT,
   allocate: local("The answer arrives in the link's buffers"),
+  loan: local("The answer arrives in the link's buffers"),
 } satisfies FieldTable<BatchReadRequest>;
 
 export const BATCH_WAIT_REQUEST = {

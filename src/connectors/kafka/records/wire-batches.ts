@@ -25,7 +25,7 @@ const ABORT_MARKER: Omit<StoredBatch, 'producerId' | 'offset'> = {
   body: new Uint8Array(0),
 };
 
-/** A batch from `BatchLogs.read` as Kafka's clients read it. It changes the batch's body in place. */
+/** A batch from `BatchLogs.read` as Kafka's clients read it. It sets two fields of the body in place, to the same values for every reader. */
 export function wireBatchOf(batch: StoredBatch): Uint8Array {
   const { kind, offset: baseOffset, body, message, storedAt } = batch;
   const place = { baseOffset, partitionLeaderEpoch: LEADER_EPOCH };

@@ -1,14 +1,16 @@
 import { realTime } from '../../../base/clock.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
+import type { Loan } from '../../../base/memory/loan.ts';
 import { nextTurn } from '../../../base/turn.ts';
 import type { BatchPage, BatchPosition } from '../../../core/batch-types.ts';
 import { wirePageOf } from '../records/wire-batches.ts';
 import { failureOf } from '../session/failures.ts';
 import type { Call, Handler } from '../session/handler.ts';
-import { allocatePage } from '../session/page-buffers.ts';
+import { allocatePage } from '../session/response-memory.ts';
 import { requireTopic, requireTopicById } from '../session/rights.ts';
 import { channelOf } from '../topics/names.ts';
 import { partitionLog, type Topic } from '../topics/topics.ts';
+import { joinAdjacent } from '../wire/bytes.ts';
 import { ErrorCode, KafkaError } from '../wire/errors.ts';
 import type { FetchRequest, FetchResponsePartitionData } from '../wire/gen/messages.ts';
 import { fetchWithinQuota } from '../session/quota.ts';
@@ -125,12 +127,14 @@ async function readUntilEnough(
   const deadline = clock.now() + Math.min(request.maxWaitMs, WAIT_MS_MAX);
   const committedOnly = request.isolationLevel === READ_COMMITTED;
   const memory = holderOf(connection.socket);
-  const budget = { used: 0, max: 0, committedOnly };
+  const budget: Budget = { used: 0, max: 0, committedOnly, loan: undefined };
   for (let isLastRound = false; ;) {
     await memory.readWithin(Math.min(request.maxBytes, RESPONSE_BYTES_MAX), (maxBytes) => {
       budget.max = Math.max(maxBytes, budget.used);
+      budget.loan ??= connection.responses.borrow(maxBytes);
       return readRound(readings, budget, call);
     });
+    memory.measureOutput();
     const positions = readings.map(({ position }) => position).filter((position) => position !== undefined);
     const waitMs = deadline - clock.now();
     const isCut = readings.some((reading) => reading.isCut);
@@ -153,8 +157,9 @@ async function readUntilEnough(
 
 interface Budget {
   used: number;
-  readonly max: number;
+  max: number;
   readonly committedOnly: boolean;
+  loan: Loan | undefined;
 }
 
 /** Reads each partition once. A read may be a round trip to another node, so those whose limits fit into the budget together run at once. */
@@ -192,6 +197,7 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
       atLeastOne,
       committedOnly,
       allocate: allocatePage,
+      loan: budget.loan,
     };
     const read = (): Promise<BatchPage> => call.client.broker.batches.read(request);
     const { page, records } = wirePageOf(await call.shared.leaderWaits.read(request.channel, read), request);
@@ -205,10 +211,10 @@ async function readMore(reading: Reading, budget: Budget, call: Call, atLeastOne
     reading.pages.push(page);
     reading.position = { channel: position.channel, offset: page.next };
     reading.isCut = page.next < (committedOnly ? stable : end);
-    for (const batch of records) {
-      reading.records.push(batch);
-      reading.bytesLeft -= batch.length;
-      budget.used += batch.length;
+    for (const chunk of joinAdjacent(records)) {
+      reading.records.push(chunk);
+      reading.bytesLeft -= chunk.length;
+      budget.used += chunk.length;
     }
   } catch (caught) {
     fail(reading, caught, call);

@@ -4,6 +4,7 @@ import { Slice } from '../../../base/slices.ts';
 import type { SessionContext } from '../../kit/hosting/protocol.ts';
 import { CutOff } from '../../../core/faults/cut-off.ts';
 import { Login, type LoginParts } from './login.ts';
+import { ResponseWriter } from './response-memory.ts';
 import { realTime } from '../../../base/clock.ts';
 import type { Direction, Pause, Quota } from '../../kit/quotas/quota.ts';
 
@@ -15,6 +16,7 @@ export class Connection {
   readonly listener: string;
   readonly socket: Socket;
   readonly login: Login;
+  readonly responses: ResponseWriter;
   /** Tells it from all other connections, also on other nodes. */
   readonly key: string;
   /** From the header of its latest request. */
@@ -43,6 +45,7 @@ export class Connection {
     this.context = context;
     this.listener = context.listener;
     this.socket = context.socket;
+    this.responses = new ResponseWriter(this.socket);
     this.key = `${this.socket.remotePort ?? 0}/${++connectionCount}`;
   }
 

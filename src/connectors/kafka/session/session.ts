@@ -1,4 +1,3 @@
-import type { Socket } from 'node:net';
 import { realTime, type Timer } from '../../../base/clock.ts';
 import { dropsConnection } from '../../../core/ports/faults.ts';
 import { BrokerError } from '../../../core/errors.ts';
@@ -11,9 +10,7 @@ import { Connection } from './connection.ts';
 import { incomingOf, refusalOfOversized, type Incoming } from './dispatch.ts';
 import { FrameReader } from './frames.ts';
 import type { Handlers } from './handler.ts';
-import { releasePages } from './page-buffers.ts';
 import { inputOf, type ConnectionInput, type PauseReason } from '../../../transport/net/connection-input.ts';
-import { isLocal, writePieces } from '../../../transport/net/socket-memory.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
 import { reportConnectionFailure } from '../../../transport/net/connection-failures.ts';
 import { eventsOf } from '../../../transport/net/connection-scope.ts';
@@ -34,15 +31,6 @@ interface Running {
   readonly request: Incoming;
   isDone: boolean;
   response: Uint8Array[] | undefined;
-}
-
-function writeResponse(socket: Socket, response: readonly Uint8Array[]): void {
-  // A forwarded socket may still read a chunk after it has reported the write.
-  const mayRelease = response.length > 1 && isLocal(socket);
-  const release = (error?: Error | null): void => {
-    if (!error) releasePages(response);
-  };
-  writePieces(socket, response, mayRelease ? release : undefined);
 }
 
 /** One connection. It starts requests in order, and writes their responses in that order. */
@@ -232,7 +220,7 @@ export class KafkaSession implements Session {
     while (this.#running[0]?.isDone === true) {
       const { request, response = [] } = this.#running.shift() as Running;
       this.#runningBytes -= request.bytes;
-      if (socket.writable) writeResponse(socket, response);
+      if (socket.writable) this.#connection.responses.write(response);
     }
     // Responses that one commit completes go out together.
     process.nextTick(() => socket.uncork());

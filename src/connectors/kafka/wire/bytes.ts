@@ -18,3 +18,14 @@ export function writeInt64(bytes: Buffer, value: number, at: number): void {
   bytes.writeInt32BE(isMax ? 0x7fffffff : Math.floor(clamped / TWO_TO_32), at);
   bytes.writeUInt32BE(isMax ? 0xffffffff : clamped >>> 0, at + 4);
 }
+
+/** The same bytes in fewer views: those that lie back to back in one buffer become one. Nothing is copied. */
+export function joinAdjacent(views: readonly Uint8Array[]): Uint8Array[] {
+  const runs: { readonly buffer: ArrayBufferLike; readonly start: number; end: number }[] = [];
+  for (const { buffer, byteOffset, length } of views) {
+    const last = runs.at(-1);
+    if (last?.end === byteOffset && last.buffer === buffer) last.end += length;
+    else runs.push({ buffer, start: byteOffset, end: byteOffset + length });
+  }
+  return runs.map(({ buffer, start, end }) => Buffer.from(buffer, start, end - start));
+}

@@ -13,6 +13,7 @@ import type { BatchLog } from '../event-log.ts';
 import { isBatch, messageAsBatch, readBatch } from '../../records/batch-codec.ts';
 import type { LogSource } from '../event-reads.ts';
 import { isOutdated, type IndexPages, type IndexPart } from '../pages/index-pages.ts';
+import { PageMemory } from './page-memory.ts';
 
 /** Most batches in one page, which keeps a read of tiny batches short. */
 const PAGE_BATCHES_MAX = 5_000;
@@ -72,7 +73,7 @@ export async function readPage(
   return source.pages.withPart(log, offset, (part) => readPart(source, log, part, request));
 }
 
-/** Reads batches from one part of the index. Their bodies are copied, because the journal reuses its buffers. */
+/** Reads batches from one part of the index. */
 async function readPart(
   source: LogSource,
   log: BatchLog,
@@ -91,13 +92,14 @@ async function readPart(
   const { first, end, bytes, next } = plan(part, request, limit);
   if (bytes === 0 && next === part.page?.end) return readPage(source, log, { ...request, offset: next });
   const aborted = request.committedOnly ? abortedIn(log, part, offset, next) : [];
-  const copies = request.allocate?.(bytes) ?? Buffer.allocUnsafe(bytes);
-  let used = 0;
+  const memory = new PageMemory(core.journal, request, bytes, end - first);
   for (let sequence = first; sequence < end; sequence++) {
     const length = index.length(sequence);
     if (length === 0) continue;
     const position = index.position(sequence);
-    let payload: Uint8Array | DamagedBytes | undefined = core.journal.peek(position, length, true);
+    let borrowed = memory.borrow(position, length);
+    let payload: Uint8Array | DamagedBytes | undefined =
+      borrowed ?? core.journal.peek(position, length, true);
     if (payload === undefined) {
       payload = await readOrDamage(core, position, length, isDense(part, sequence, end));
       if (log.deleted) throw new BrokerError('not-found', `Log '${log.name}' was deleted`);
@@ -107,19 +109,20 @@ async function readPart(
         if (last === undefined) return readPage(source, log, request);
         return { logId: log.mintId, offsets, batches, aborted, next: last.offset + last.count };
       }
+      borrowed = memory.borrow(position, length);
     }
     if (payload instanceof DamagedBytes) {
       pages.setAside(log, part, { sequence, position }, payload);
       continue;
     }
-    const copy = copies.subarray(used, (used += length));
-    copy.set(payload);
     const storedAt = index.storedAt(sequence);
-    batches.push(
-      isBatch(copy)
-        ? readBatch(copy, storedAt)
-        : messageAsBatch(copy, core.translators, { offset: index.endOffset(sequence) - 1, storedAt }),
-    );
+    if (!isBatch(payload)) {
+      const place = { offset: index.endOffset(sequence) - 1, storedAt };
+      batches.push(messageAsBatch(borrowed ?? memory.copy(payload), core.translators, place));
+      continue;
+    }
+    const batch = readBatch(borrowed ?? payload, storedAt);
+    batches.push(borrowed === undefined ? { ...batch, body: memory.copy(batch.body) } : batch);
   }
   return { logId: log.mintId, offsets, batches, aborted, next };
 }

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { Loan } from '../../../base/memory/loan.ts';
 import { BlockCache, view } from './block-cache.ts';
 import type { BlockSource } from './block-cache.ts';
 import type { Segment } from '../segments.ts';
@@ -93,6 +94,29 @@ describe("the block cache's reused buffers", () => {
     for (let number = 0; number < 90; number++) await scene.read(number * BLOCK_BYTES, 5000);
     expect(scene.memory.size).toBe(90);
     scene.check();
+  });
+
+  it('are reused only after every loan has ended', async () => {
+    const scene = new Scene();
+    const block = await scene.cache.load(0, SEGMENT);
+    const [first, second] = [new Loan(Infinity), new Loan(Infinity)];
+    for (const loan of [first, first, second]) loan.add(block.memory, 10);
+    scene.cache.drop(0);
+    first.end();
+    first.end();
+    expect((await scene.cache.load(1, SEGMENT)).memory.buffer).not.toBe(block.memory.buffer);
+    second.end();
+    expect((await scene.cache.load(2, SEGMENT)).memory.buffer).toBe(block.memory.buffer);
+  });
+
+  it('are lent only within the limit of a loan, and never to one that has ended', async () => {
+    const { cache } = new Scene();
+    const [one, other] = [(await cache.load(0, SEGMENT)).memory, (await cache.load(1, SEGMENT)).memory];
+    const loan = new Loan(1.5 * one.byteLength);
+    expect([one, other, one].map((memory) => loan.add(memory, 100))).toEqual([true, false, true]);
+    expect(loan.unusedBytes).toBe(one.byteLength - 200);
+    loan.end();
+    expect([loan.add(one, 100), loan.unusedBytes]).toEqual([false, 0]);
   });
 
   it('return no bytes after their block is evicted', async () => {

@@ -1,3 +1,4 @@
+import type { Lendable } from '../../../base/memory/loan.ts';
 import type { Position } from '../../../core/ports/journal.ts';
 import type { Segment } from '../segments.ts';
 import type { VerifiedReads } from './verified-reads.ts';
@@ -16,6 +17,31 @@ export interface BlockCacheOptions {
   readonly blocksMax: number;
 }
 
+/** A block's buffer. It is reused when the block is evicted and no loan has it. */
+class BlockMemory implements Lendable {
+  readonly buffer: ArrayBufferLike;
+  readonly byteLength: number;
+  /** A caller holds a view for an unknown time, so the buffer cannot be reused. */
+  shared = false;
+  /** The cache and the loans. */
+  #users = 1;
+  readonly #reuse: (buffer: ArrayBufferLike) => void;
+
+  constructor(buffer: ArrayBufferLike, reuse: (buffer: ArrayBufferLike) => void) {
+    this.buffer = buffer;
+    this.byteLength = buffer.byteLength;
+    this.#reuse = reuse;
+  }
+
+  lend(): void {
+    this.#users++;
+  }
+
+  takeBack(): void {
+    if (--this.#users === 0 && !this.shared) this.#reuse(this.buffer);
+  }
+}
+
 export interface Block {
   readonly number: number;
   /** The verified bytes. Empty after eviction, because the memory may then hold another block. */
@@ -24,14 +50,12 @@ export interface Block {
   /** How far the disk was read. Between the end of `bytes` and this position, verification failed or was not needed. */
   readonly readTo: Position;
   /** The buffer that backs `bytes`, and their offset in it. */
-  readonly memory: ArrayBufferLike;
+  readonly memory: BlockMemory;
   readonly offset: number;
   /** The block was accessed since eviction last skipped it. */
   used: boolean;
   /** A read has been served from this block. */
   entered: boolean;
-  /** A caller holds a view of the block for an unknown time, so its memory cannot be reused. */
-  shared: boolean;
 }
 
 /**
@@ -136,11 +160,10 @@ export class BlockCache {
       bytes,
       start,
       readTo: end,
-      memory,
+      memory: new BlockMemory(memory, this.#keepSpare),
       offset: lead,
       used: true,
       entered: false,
-      shared: false,
     };
     const former = this.#blocks.get(number);
     if (former !== undefined) this.#evict(former);
@@ -164,9 +187,12 @@ export class BlockCache {
   #evict(block: Block): void {
     this.#blocks.delete(block.number);
     block.bytes = NO_BYTES;
-    if (!block.shared && this.#spares.length < this.#options.blocksMax * SPARE_SHARE)
-      this.#spares.push(block.memory);
+    block.memory.takeBack();
   }
+
+  readonly #keepSpare = (buffer: ArrayBufferLike): void => {
+    if (this.#spares.length < this.#options.blocksMax * SPARE_SHARE) this.#spares.push(buffer);
+  };
 }
 
 function holds(block: Block, position: Position, length: number): boolean {
@@ -184,7 +210,7 @@ export function view(
   if (!holds(block, position, length)) return undefined;
   const at = position - block.start;
   if (isBorrowed) return block.bytes.subarray(at, at + length);
-  if (isCopied(length)) return copyOf(block.memory, block.offset + at, length);
-  block.shared = true;
+  if (isCopied(length)) return copyOf(block.memory.buffer, block.offset + at, length);
+  block.memory.shared = true;
   return block.bytes.subarray(at, at + length);
 }

@@ -1,3 +1,4 @@
+import type { Loan } from '../../../base/memory/loan.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { DamagedBytes, type Position } from '../../../core/ports/journal.ts';
 import { BlockCache, view, type Block } from './block-cache.ts';
@@ -71,6 +72,14 @@ export class Reader {
     const recent = this.#recent.view(position, length, isBorrowed);
     if (recent !== undefined) return recent;
     return this.#cached(position, length, isBorrowed);
+  }
+
+  /** See `Journal.lend`. */
+  lend(position: Position, length: number, loan: Loan): Uint8Array | undefined {
+    const block = this.#streams.find(position, length);
+    if (block === undefined || !loan.add(block.memory, length)) return undefined;
+    this.#use(block);
+    return view(block, position, length, true);
   }
 
   async read(position: Position, length: number, isStreaming = false): Promise<Uint8Array> {

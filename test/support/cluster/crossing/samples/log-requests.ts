@@ -1,3 +1,4 @@
+import { Loan } from '../../../../../src/base/memory/loan.ts';
 // A value for every field of the tables in src/cluster/remote/fields/log-requests.ts.
 import { channel, nothing, signal, MESSAGE, CALL, CONNECTION, WINDOW, WINDOW_VALUES } from '../values.ts';
 import { request, type SampleList } from '../ways.ts';
@@ -56,6 +57,7 @@ export const LOG_REQUESTS: SampleList = [
         atLeastOne: true,
         committedOnly: true,
         allocate: nothing,
+        loan: new Loan(1),
       },
     },
   ],
