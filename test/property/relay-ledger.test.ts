@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../src/base/clock.ts';
+import { ANSWER_HOLD_MS } from '../../src/transport/publishes/held-answers.ts';
 import { PublishLedger, type Removal } from '../../src/transport/publishes/publish-ledger.ts';
 import { assertParameters, RUNS } from './core/budget.ts';
 
@@ -24,11 +25,15 @@ const plans = fc.record({
   lateOutcomes: fc.array(fc.boolean(), { minLength: 1, maxLength: 5 }),
   batches: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 3 }),
   mixesCopies: fc.boolean(),
+  /** How often each copy is sent, by how many messages the acknowledgements are behind, and which open message goes on. */
+  repeats: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 3 }),
+  lag: fc.integer({ min: 0, max: 1 }),
+  choices: fc.array(fc.nat(7), { minLength: 1, maxLength: 9 }),
 });
 type Plan = typeof plans extends fc.Arbitrary<infer T> ? T : never;
 
 interface Message {
-  readonly copies: readonly string[];
+  copies: readonly string[];
   readonly removal: Removal;
   publishesBefore: number;
   fate?: 'kept' | 'removed';
@@ -52,11 +57,20 @@ function connect(plan: Plan) {
   const isRefused = inCircle(plan.refusals);
   const isLate = inCircle(plan.lateOutcomes);
   const pauses = inCircle(plan.pauses);
-  ledger.watch({ clock: new ManualClock(), unsettled: () => [...held].map((one) => one.publishesBefore) });
+  const clock = new ManualClock();
+  ledger.watch({ clock, unsettled: () => [...held].map((one) => one.publishesBefore) });
   return {
     messages,
     stored,
     pause: () => (pauses() ? nextTurn() : undefined),
+    /** Settles nothing for so long that the broker sends the answers that it has held back. */
+    async stall(): Promise<void> {
+      for (let check = 0; check < 2; check++) {
+        await nextTurn();
+        clock.advance(ANSWER_HOLD_MS);
+        await nextTurn();
+      }
+    },
     /** Delivers as many messages as the prefetch allows, and returns the first `count` that the client holds. */
     take(count: number): Message[] {
       for (const message of ready.splice(0, plan.prefetch - held.size)) {
@@ -65,14 +79,19 @@ function connect(plan: Plan) {
       }
       return [...held].slice(0, count);
     },
-    async publish(content: string): Promise<boolean> {
+    async publish(content: string, isAlwaysLate = false): Promise<boolean> {
       const copy = ledger.record(true);
       const isStored = !isRefused();
       copy.identify(content, (text) => [text]);
-      if (isLate()) await nextTurn();
+      if (isLate() || isAlwaysLate) await nextTurn();
       if (isStored) stored.push(content);
       if (isStored) copy.accept('stored');
-      else copy.refuse({ cause: 'storage-quota', isAnswered: true });
+      else
+        await new Promise<void>((answer) =>
+          copy.whenAnswerable('storage-quota', () =>
+            answer(copy.refuse({ cause: 'storage-quota', isAnswered: true })),
+          ),
+        );
       return isStored;
     },
     remove(message: Message, removal: Removal): void {
@@ -92,6 +111,18 @@ function connect(plan: Plan) {
 
 const parameters = { ...assertParameters, numRuns: 20 * RUNS };
 
+async function expectNoLoss(client: ReturnType<typeof connect>): Promise<void> {
+  await client.close();
+  const { messages, stored } = client;
+  expect(messages.filter(({ fate }) => fate === undefined)).toEqual([]);
+  // A message that is kept comes again, and so do its copies.
+  const owed = messages.filter(({ fate }) => fate === 'removed').flatMap(({ copies }) => copies);
+  for (const content of new Set(owed)) {
+    const countIn = (list: readonly string[]): number => list.filter((one) => one === content).length;
+    expect(countIn(stored), content).toBeGreaterThanOrEqual(countIn(owed));
+  }
+}
+
 it('loses no copy of a relay that does not wait for answers, and settles each message or batch behind its copies', () =>
   fc.assert(
     fc.property(plans, async (plan) => {
@@ -108,15 +139,49 @@ it('loses no copy of a relay that does not wait for answers, and settles each me
           await client.pause();
         }
       }
-      await client.close();
-      const { messages, stored } = client;
-      expect(messages.filter(({ fate }) => fate === undefined)).toEqual([]);
-      // A message that is kept comes again, and so do its copies.
-      const owed = messages.filter(({ fate }) => fate === 'removed').flatMap(({ copies }) => copies);
-      for (const content of new Set(owed)) {
-        const countIn = (list: readonly string[]): number => list.filter((one) => one === content).length;
-        expect(countIn(stored), content).toBeGreaterThanOrEqual(countIn(owed));
+      await expectNoLoss(client);
+    }),
+    parameters,
+  ));
+
+it('loses no copy of a relay that does not wait for answers, however it mixes and repeats the copies of its messages', () =>
+  fc.assert(
+    fc.property(plans, async (plan) => {
+      const client = connect(plan);
+      const [repeats, choice] = [inCircle(plan.repeats), inCircle(plan.choices)];
+      const unsent = new Map<Message, string[]>();
+      for (const message of client.messages) {
+        message.copies = message.copies.flatMap((copy) => Array<string>(repeats()).fill(copy));
+        unsent.set(message, [...message.copies]);
       }
+      for (let held = client.take(Infinity); held.length > 0; held = client.take(Infinity)) {
+        const message = held[choice() % held.length]!;
+        const copy = unsent.get(message)!.shift();
+        if (copy === undefined) client.remove(message, 'ack');
+        else void client.publish(copy);
+        await client.pause();
+      }
+      await expectNoLoss(client);
+    }),
+    parameters,
+  ));
+
+it('loses no copy of a slow relay that acknowledges a message or its predecessor together with each copy', () =>
+  fc.assert(
+    fc.property(plans, async (plan) => {
+      const client = connect({ ...plan, prefetch: plan.prefetch + plan.lag });
+      for (const message of client.messages) message.copies = message.copies.slice(0, 1);
+      const sent: Message[] = [];
+      for (let held = client.take(Infinity); held.length > 0; held = client.take(Infinity)) {
+        const next = held.find((message) => !sent.includes(message));
+        if (next !== undefined) {
+          void client.publish(next.copies[0]!, true);
+          sent.push(next);
+        }
+        if (next === undefined || sent.length > plan.lag) client.remove(sent.shift()!, 'ack');
+        await client.stall();
+      }
+      await expectNoLoss(client);
     }),
     parameters,
   ));
@@ -126,7 +191,7 @@ it('removes every message of a relay that repeats the copies of one message at a
     fc.property(plans, async (plan) => {
       const client = connect(plan);
       const forward = async (copy: string): Promise<void> => {
-        while (!(await client.publish(copy))) await nextTurn();
+        while (!(await Promise.all([client.publish(copy), client.stall()]))[0]) await nextTurn();
         await nextTurn();
       };
       for (let [message] = client.take(1); message !== undefined; [message] = client.take(1)) {

@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
 import { DeliverySources } from './delivery-sources.ts';
-import { ANSWER_HOLD_MS, HeldAnswers } from './held-answers.ts';
+import { ANSWER_HOLD_MS, HELD_ANSWERS_MAX, HeldAnswers } from './held-answers.ts';
 
 function clientWith(unsettled: number[]) {
   const clock = new ManualClock();
@@ -55,4 +55,10 @@ it('answers before a close, and keeps the messages', () => {
   refuse(1);
   answers.releaseAll();
   expect(released).toEqual(['1 keeps']);
+});
+
+it('answers at once, and keeps the messages, if it holds too many answers', () => {
+  const { released, refuse } = clientWith([0]);
+  for (let number = 1; number <= HELD_ANSWERS_MAX + 1; number++) refuse(number);
+  expect(released).toEqual([`${HELD_ANSWERS_MAX + 1} keeps`]);
 });

@@ -3,6 +3,8 @@ import type { DeliverySources } from './delivery-sources.ts';
 
 /** A client that settles none of its earlier messages for this long is taken to wait for the answer. */
 export const ANSWER_HOLD_MS = 250;
+/** A further answer is sent at once, and the messages that its client holds are kept. */
+export const HELD_ANSWERS_MAX = 10_000;
 
 interface Held {
   /** The number of the refused publish. */
@@ -11,9 +13,9 @@ interface Held {
 }
 
 /**
- * Finds out whether a client waits for the answer to a copy that can never be stored, by holding that answer back. A client that waits still
- * has the original, and may acknowledge it afterwards. One that settles all its earlier messages meanwhile has acknowledged the original
- * without knowing of the refusal, so the broker must keep them.
+ * Finds out whether a client waits for the answer to a refused copy, by holding that answer back. A client that waits still has the original,
+ * and may send the copy again or acknowledge the original afterwards. One that settles all its earlier messages meanwhile has acknowledged
+ * the original without knowing of the refusal, so the broker must keep them.
  */
 export class HeldAnswers {
   readonly #sources: DeliverySources;
@@ -26,6 +28,10 @@ export class HeldAnswers {
 
   /** Calls `release` when the answer may be sent, which is at once if the client has nothing to settle. */
   hold(number: number, release: Held['release']): void {
+    if (this.#held.length >= HELD_ANSWERS_MAX) {
+      release(true);
+      return;
+    }
     this.#held.push({ number, release });
     if (this.#timer === undefined) this.#check(undefined);
   }

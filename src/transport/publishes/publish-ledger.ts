@@ -3,9 +3,10 @@
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
 import { DeliverySources, type DeliverySource } from './delivery-sources.ts';
+import { fingerprintOf, type PublishContent } from './fingerprint.ts';
 import { HeldAnswers } from './held-answers.ts';
-import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
-import { RetriedPublishes, type PublishContent } from './retried-publishes.ts';
+import { holdsAnswer, isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
+import { RetriedPublishes } from './retried-publishes.ts';
 
 /**
  * The outcomes that let an original go.
@@ -38,7 +39,12 @@ type OnRefused = (group: Group, number: number, refusal: Refusal, publish: Recor
 interface LedgerParts {
   readonly onAccepted: (group: Group, number: number, how: Acceptance, publish: RecordedPublish) => void;
   readonly onRefused: OnRefused;
-  readonly holdAnswer: (group: Group, number: number, release: (mustKeep: boolean) => void) => void;
+  readonly holdAnswer: (
+    group: Group,
+    number: number,
+    cause: RefusalCause,
+    release: (mustKeep: boolean) => void,
+  ) => void;
 }
 
 export interface Refusal {
@@ -61,7 +67,9 @@ export class RecordedPublish {
   /** Undefined once it has its outcome. */
   #ledger: LedgerParts | undefined;
   #mustKeep: boolean | undefined;
+  /** Its fingerprint takes its place once that is known. */
   #message: unknown;
+  #fingerprint: string | undefined;
   #contentOf: ((message: never) => PublishContent) | undefined;
 
   constructor(number: number, group: Group, expectsAnswer: boolean, ledger: LedgerParts) {
@@ -86,8 +94,10 @@ export class RecordedPublish {
     this.#contentOf = contentOf;
   }
 
-  content(): PublishContent {
-    return this.#contentOf?.(this.#message as never) ?? [];
+  fingerprint(): string {
+    this.#fingerprint ??= fingerprintOf(this.#contentOf?.(this.#message as never) ?? []);
+    this.#message = undefined;
+    return this.#fingerprint;
   }
 
   accept(how: Acceptance): void {
@@ -103,14 +113,16 @@ export class RecordedPublish {
    * Without this call, no acknowledgement is trusted, so the original is kept.
    */
   whenAnswerable(cause: RefusalCause, answer: () => void): void {
-    if (this.#ledger === undefined || REFUSAL_CAUSES[cause] !== 'keeps-until-answered') {
+    if (this.#ledger === undefined || !holdsAnswer(cause)) {
       answer();
       return;
     }
-    this.#ledger.holdAnswer(this.#group, this.#number, (mustKeep) => {
+    this.#ledger.holdAnswer(this.#group, this.#number, cause, (mustKeep) => {
       this.#mustKeep = mustKeep;
       answer();
     });
+    // Nothing accounts for the body of a publish whose answer waits.
+    if (this.#mustKeep === undefined) this.fingerprint();
   }
 
   #end(): LedgerParts | undefined {
@@ -201,17 +213,12 @@ export class PublishLedger {
    */
   checkRemoval(removal: Removal, publishesBefore: number, decide: (mustKeep: boolean) => void): void {
     const known = removal === 'ack' ? this.#lastRefused : this.#lastUnanswered;
-    const publishesBeforeAck = this.count;
-    const isFirst = this.#retries.evidence.onRemoval(publishesBeforeAck);
+    const isFirst = this.#retries.evidence.onRemoval(this.count);
+    const place = { publishesBefore, publishesBeforeAck: this.count, isFirst };
     const check = (lastRefused: number, lastRetried: number): void => {
       if (Math.max(known, lastRefused) > publishesBefore) decide(true);
-      else if (removal === 'reject')
-        decide(
-          lastRetried > publishesBefore ||
-            this.#retries.isInDoubt({ publishesBefore, publishesBeforeAck, isFirst }),
-        );
-      else if (this.#retries.suspectsBefore > publishesBefore)
-        this.#retries.check({ publishesBefore, publishesBeforeAck, isFirst, decide });
+      else if (removal === 'reject') decide(lastRetried > publishesBefore || this.#retries.isInDoubt(place));
+      else if (this.#retries.suspectsBefore > publishesBefore) this.#retries.check({ ...place, decide });
       else {
         this.#retries.onAcknowledged();
         decide(false);
@@ -224,7 +231,7 @@ export class PublishLedger {
 
   /** Notes a refusal that has no outcome yet, or that of a commit. Call it before the refusal closes anything. */
   noteRefusal(cause: RefusalCause): void {
-    if (isBrokersDoing(cause)) this.#lastRefusedByBroker = this.count;
+    this.#noteRefusal(cause, this.count);
   }
 
   /**
@@ -235,19 +242,22 @@ export class PublishLedger {
     return this.#lastRefusedByBroker >= Math.max(publishesBefore, 1);
   }
 
+  #noteRefusal(cause: RefusalCause, number: number): void {
+    if (isBrokersDoing(cause)) this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
+  }
+
   readonly #onRefused: OnRefused = (group, number, refusal, publish) => {
     const { mustKeep } = publish;
-    const isRetryable = isBrokersDoing(refusal.cause);
-    if (isRetryable) this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
+    this.#noteRefusal(refusal.cause, number);
     const effect = refusal.isAnswered ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
     if (effect === 'left-to-client') this.#close(group, 0);
     else if (effect === 'keeps-until-answered' && mustKeep !== undefined)
       this.#close(group, mustKeep ? number : 0);
     else if (
-      isRetryable &&
-      refusal.isAnswered &&
+      effect === 'keeps-until-retried' &&
+      mustKeep === false &&
       publish.isIdentified &&
-      this.#retries.onRefused(number, this.count, () => publish.content())
+      this.#retries.onRefused(number, this.count, () => publish.fingerprint())
     ) {
       if (group.waiters.length > 0) group.lastRetried = Math.max(group.lastRetried, number);
       this.#close(group, 0);
@@ -264,13 +274,15 @@ export class PublishLedger {
       if (how === 'stored' || how === 'unroutable')
         retries.onAccepted(
           number,
-          retries.awaitsRetry && publish.isIdentified ? publish.content() : undefined,
+          retries.awaitsRetry && publish.isIdentified ? publish.fingerprint() : undefined,
         );
       this.#close(group, 0);
     },
     onRefused: this.#onRefused,
-    holdAnswer: (group, number, release) => {
-      this.#keepWhatFollows(group, number);
+    holdAnswer: (group, number, cause, release) => {
+      this.#noteRefusal(cause, number);
+      // A relay that retries may acknowledge other messages right behind a copy. `RetriedPublishes` decides about those.
+      if (REFUSAL_CAUSES[cause] === 'keeps-until-answered') this.#keepWhatFollows(group, number);
       this.#heldAnswers.hold(number, release);
     },
   };

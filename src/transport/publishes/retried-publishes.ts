@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import { realTime, type Timer } from '../../base/clock.ts';
 import type { DeliverySources } from './delivery-sources.ts';
 import { RetryEvidence } from './retry-evidence.ts';
@@ -10,9 +9,6 @@ export const RETRY_LIMITS = {
   publishesMax: 10_000,
 } as const;
 
-/** A publish's destination, properties and body. */
-export type PublishContent = readonly (Uint8Array | string)[];
-
 /** The refused attempts of one publish. */
 interface Attempts {
   /** The numbers of the first and the last. */
@@ -20,9 +16,7 @@ interface Attempts {
   last: number;
   /** The number of publishes that had arrived at the last refusal. None of them is its retry. */
   beforeAnswer: number;
-  /** The turn of the event loop in which that was. */
-  turn: number;
-  /** How many have followed each other in different turns, without a removal in between. */
+  /** How many have each followed the answer to the previous one, without a removal in between. */
   inRow: number;
 }
 
@@ -43,8 +37,9 @@ export interface WaitingAck extends RemovalPlace {
  * Lets the acknowledgements of a relay count that sends a refused copy again until it is stored (ADR-0100). An acknowledgement waits until
  * every refused publish that may be its copy has been stored. It keeps its message if the client settles all possible originals without that.
  *
- * Two originals may have equal copies, so that the second looks like a retry of the first. `isInDoubt` keeps one of the two, whose redelivery
- * brings the missing copy. Each acknowledgement also needs an accepted publish of its own.
+ * Only a client that `HeldAnswers` has seen waiting gets here, but a slow one looks the same. Two of its originals may have equal copies, so
+ * that the second looks like a retry of the first. `isInDoubt` keeps one of the two, whose redelivery brings the missing copy. Each
+ * acknowledgement also needs an accepted publish of its own.
  */
 export class RetriedPublishes {
   /** An acknowledgement of a message that was delivered before the publish with this number must go through `check`. */
@@ -55,12 +50,11 @@ export class RetriedPublishes {
   #lastGivenUp = 0;
   /** The number of the last stored publish that has counted as a retry. */
   #lastRetry = 0;
+  /** The same, among those that were still being stored when their client settled a message. */
+  #lastOvertaken = 0;
   readonly evidence = new RetryEvidence();
-  /** Advances after each turn of the event loop that has had a refusal. */
-  #turn = 0;
-  #isTurnOpen = false;
   readonly #sources: DeliverySources;
-  /** By the hash of their content. */
+  /** By their fingerprints. */
   readonly #refused = new Map<string, Attempts>();
   #waiting: WaitingAck[] = [];
   #timer: Timer | undefined;
@@ -78,7 +72,7 @@ export class RetriedPublishes {
    * `publishes` is the number of publishes so far. Returns false if no retry is awaited, because the client holds no message of which the
    * publish may be a copy, or too many are.
    */
-  onRefused(number: number, publishes: number, content: () => PublishContent): boolean {
+  onRefused(number: number, publishes: number, fingerprint: () => string): boolean {
     if (this.evidence.onPublish(number)) this.#decideSoon();
     if (!this.awaitsRetry) {
       const oldest = this.#sources.oldest();
@@ -86,34 +80,31 @@ export class RetriedPublishes {
       // Earlier publishes are no copies of the messages that the client holds.
       if (this.#waiting.length === 0) this.#unmatched = Math.min(this.#unmatched, number - 1 - oldest);
     }
-    const key = hashOf(content());
+    const key = fingerprint();
     const attempts = this.#refused.get(key);
     if (attempts !== undefined) {
-      this.#countAttempt(attempts, number);
+      attempts.inRow = number > attempts.beforeAnswer ? this.#nextAttempt(attempts) : 1;
       attempts.last = Math.max(attempts.last, number);
       attempts.beforeAnswer = publishes;
-      attempts.turn = this.#turn;
     } else if (this.#refused.size < RETRY_LIMITS.publishesMax) {
-      const turn = this.#turn;
-      this.#refused.set(key, { first: number, last: number, beforeAnswer: publishes, turn, inRow: 1 });
+      this.#refused.set(key, { first: number, last: number, beforeAnswer: publishes, inRow: 1 });
     } else return false;
-    this.#endTurnSoon();
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#restartTimer();
     return true;
   }
 
-  /** `content` is needed only while a retry is awaited. */
-  onAccepted(number: number, content: PublishContent | undefined): void {
+  /** `key` is the publish's fingerprint, which is needed only while a retry is awaited. */
+  onAccepted(number: number, key: string | undefined): void {
     this.#unmatched++;
     if (this.evidence.onPublish(number)) this.#decideSoon();
-    if (content === undefined) return;
-    const key = hashOf(content);
+    if (key === undefined) return;
     const attempts = this.#refused.get(key);
     if (attempts === undefined || number <= attempts.beforeAnswer) return;
-    this.#countAttempt(attempts, number);
+    this.evidence.onRetryStored(this.#nextAttempt(attempts));
     this.#refused.delete(key);
     this.#lastRetry = Math.max(this.#lastRetry, number);
+    if (this.evidence.hasRemovalAfter(number)) this.#lastOvertaken = Math.max(this.#lastOvertaken, number);
     this.suspectsBefore = Math.max(this.suspectsBefore, number);
     this.#decideSoon();
   }
@@ -121,11 +112,11 @@ export class RetriedPublishes {
   /**
    * Whether what has counted as a retry may have been another message's copy, so that this message must be kept. Until the client has shown
    * that it retries, only the first removal behind the retry takes effect. A message that was settled before the retry did not wait for it,
-   * and one that is settled after the first may be the retry's true original.
+   * and one that is settled after the first may be the retry's true original. If the first has not waited for the retry's outcome, any may be.
    */
   isInDoubt({ publishesBefore, publishesBeforeAck, isFirst }: RemovalPlace): boolean {
     if (this.evidence.isProven || publishesBefore >= this.#lastRetry) return false;
-    return !isFirst || publishesBeforeAck < this.#lastRetry;
+    return !isFirst || publishesBeforeAck < this.#lastRetry || publishesBefore < this.#lastOvertaken;
   }
 
   /** For an acknowledgement that takes effect without `check`. */
@@ -147,19 +138,8 @@ export class RetriedPublishes {
     for (const { decide } of this.#waiting.splice(0)) decide(true);
   }
 
-  /** A publish that was read together with a refused one is no reaction to the refusal. */
-  #countAttempt(attempts: Attempts, number: number): void {
-    const isReaction = number > attempts.beforeAnswer && attempts.turn !== this.#turn;
-    attempts.inRow = isReaction ? this.evidence.countAttempt(attempts.last, attempts.inRow) : 1;
-  }
-
-  #endTurnSoon(): void {
-    if (this.#isTurnOpen) return;
-    this.#isTurnOpen = true;
-    setImmediate(() => {
-      this.#isTurnOpen = false;
-      this.#turn++;
-    });
+  #nextAttempt({ last, inRow }: Attempts): number {
+    return this.evidence.hasRemovalAfter(last) ? 1 : inRow + 1;
   }
 
   #restartTimer(): void {
@@ -216,10 +196,4 @@ export class RetriedPublishes {
     this.#timer?.cancel();
     this.#timer = undefined;
   }
-}
-
-function hashOf(content: PublishContent): string {
-  const hash = createHash('sha256');
-  for (const piece of content) hash.update(`${piece.length}:`).update(piece);
-  return hash.digest('base64');
 }

@@ -32,10 +32,12 @@ export class RetryEvidence {
     return true;
   }
 
-  /** Counts a publish that equals a refused one, which had the number `previous` and was the attempt `attempts`. Returns its own attempt. */
-  countAttempt(previous: number, attempts: number): number {
-    const attempt = previous > this.#beforeRemoval ? attempts + 1 : 1;
-    this.#mostAttempts = Math.max(this.#mostAttempts, attempt);
-    return attempt;
+  hasRemovalAfter(publish: number): boolean {
+    return publish <= this.#beforeRemoval;
+  }
+
+  /** Only attempts that end with a stored publish count, because a client that retries settles its message after that. */
+  onRetryStored(attempts: number): void {
+    this.#mostAttempts = Math.max(this.#mostAttempts, attempts);
   }
 }

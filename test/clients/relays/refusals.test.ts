@@ -15,7 +15,11 @@ import { pollThreadsOf } from '../../../src/transport/net/threads/thread-socket.
 import { watchThreadSockets } from '../../support/broker/thread-sockets.ts';
 import { ANSWER_HOLD_MS } from '../../../src/transport/publishes/held-answers.ts';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.ts';
-import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.ts';
+import {
+  holdsAnswer,
+  isBrokersDoing,
+  REFUSAL_CAUSES,
+} from '../../../src/transport/publishes/refusal-causes.ts';
 import { amqp } from '../../support/uniform-clients/amqp.ts';
 import type { Endpoint } from '../../support/uniform-clients/client.ts';
 import { MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
@@ -158,8 +162,8 @@ function fateOf({ broker }: RunningBroker, run: Run): Fate {
   return ready + inFlight > 0 ? 'kept' : 'forwarded';
 }
 
-const isAnswerHeld = ({ causes }: Refusal): boolean =>
-  causes.some((cause) => REFUSAL_CAUSES[cause] === 'keeps-until-answered');
+/** A refusal that has an `end` needs real time to pass. */
+const isAnswerHeld = ({ causes, end }: Refusal): boolean => end === undefined && causes.some(holdsAnswer);
 
 async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const journal = new MemoryJournal();

@@ -10,7 +10,7 @@ import { decodeProperties } from '../wire/properties.ts';
 import { Publisher, type IncomingPublish, type PublisherHost, type Taken } from './publisher.ts';
 import type { FaultSubject } from '../../../core/faults/fault-reports.ts';
 import type { Commit } from '../channel/transaction.ts';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 
 /** The publisher of a connection when the test API is on. A fault applies to a publish by its exchange or by any queue that it reaches. */
 export class FaultyPublisher extends Publisher {
@@ -30,8 +30,10 @@ export class FaultyPublisher extends Publisher {
   }
 
   protected override take(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): Taken {
-    if (this.#isCut && channel.transaction === undefined)
-      return { cause: 'injected-fault', isAnswered: false };
+    if (this.#isCut && channel.transaction === undefined) {
+      recorded.refuse({ cause: 'injected-fault', isAnswered: false });
+      return 'refused';
+    }
     if (!this.#faults.isActive) return super.take(channel, recorded, message);
     const { publish, properties, body } = message;
     const { calls } = this.#faults;
@@ -102,15 +104,14 @@ export class FaultyPublisher extends Publisher {
     { confirms, isConfirmIgnored }: AmqpChannel,
     recorded: RecordedPublish,
     fault: InjectedFault,
-  ): Refusal {
+  ): 'refused' {
     const isNack = fault.faultKind === 'error' && fault.errorName === undefined;
     if (!isNack || confirms === undefined || isConfirmIgnored) throw replyErrorOf(fault);
     // AMQP 1.0 takes a nack for a publish without an outcome as an invalid message, so the outcome comes first.
-    const refusal = { cause: 'injected-fault', isAnswered: recorded.expectsAnswer } as const;
-    recorded.refuse(refusal);
+    recorded.refuse({ cause: 'injected-fault', isAnswered: recorded.expectsAnswer });
     confirms.resolve(confirms.take(), false);
     this.#host.flushSoon();
-    return refusal;
+    return 'refused';
   }
 
   #loseResponse(channel: AmqpChannel, fault: InjectedFault): void {

@@ -30,8 +30,8 @@ import type { Vhost } from '../topology/vhost.ts';
 import type { Commit, HeldPublish } from '../channel/transaction.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import type { Delays } from '../channel/host.ts';
-import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
-import type { PublishContent } from '../../../transport/publishes/retried-publishes.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
+import type { PublishContent } from '../../../transport/publishes/fingerprint.ts';
 import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {
@@ -49,7 +49,8 @@ export interface IncomingPublish {
   readonly body: Buffer;
 }
 
-export type Taken = PendingPublish | Refusal | 'in-transaction';
+/** A refused publish gets its outcome from the code that answers it. */
+export type Taken = PendingPublish | 'refused' | 'in-transaction';
 
 type Requester = Pick<ReplyConsumer, 'deliver'>;
 
@@ -119,7 +120,6 @@ export class Publisher {
     const next = this.take(channel, recorded, message);
     if (next instanceof PendingPublish) this.#addCopies(next);
     else if (next === 'in-transaction') recorded.accept(next);
-    else recorded.refuse(next);
   }
 
   /** Checks and routes a publish. The result is its outcome, or what `Batches` gives an outcome. */
@@ -135,7 +135,13 @@ export class Publisher {
     const queues = delayMs === 0 ? routed : (this.router.delayQueue(publish, read, routed) ?? routed);
     const refusal = quotaRefusalOf(this.#host, publish, queues, routed);
     if (refusal !== undefined)
-      return refuseForQuota(this.#host, channel, { publish, read, body, observed: undefined }, refusal);
+      return refuseForQuota(
+        this.#host,
+        channel,
+        recorded,
+        { publish, read, body, observed: undefined },
+        refusal,
+      );
     const observed = this.#host.events.isObserved ? this.#events.observe(publish, read, routed) : undefined;
     const given = {
       publish,

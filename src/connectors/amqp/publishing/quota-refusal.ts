@@ -7,7 +7,7 @@ import { reportRefusedPublish } from '../tracing/refused-publishes.ts';
 import { ReplyError } from '../wire/reply.ts';
 import type { BatchesHost } from './batches.ts';
 import type { Published } from '../tracing/publish-events.ts';
-import type { Refusal } from '../../../transport/publishes/publish-ledger.ts';
+import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 
 /**
  * The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. `queues` is
@@ -47,16 +47,28 @@ export function quotaRefusalOf(
 export function refuseForQuota(
   host: BatchesHost,
   channel: AmqpChannel,
+  recorded: RecordedPublish,
   { publish, read, body }: Published,
   refusal: BrokerError,
-): Refusal {
+): 'refused' {
   const { confirms } = channel;
   if (confirms === undefined || publish.isTranslated === true || host.isInProcess === true)
     throw new ReplyError(406, refusal.message, { cause: refusal });
   const content = { route: publish.route, properties: read.bytes, body };
   reportRefusedPublish(host, { ...content, route: publish.args }, refusal);
   if (publish.args.mandatory) channel.host.writer.return(channel.number, 406, refusal.message, content);
-  confirms.resolve(confirms.take(), false);
   host.flushSoon();
-  return { cause: 'storage-quota', isAnswered: true };
+  nack(channel, recorded, confirms.take());
+  return 'refused';
+}
+
+/** It is a function of its own so that an answer which has to wait does not keep the body alive. */
+function nack(channel: AmqpChannel, recorded: RecordedPublish, number: number): void {
+  recorded.whenAnswerable('storage-quota', () => {
+    recorded.refuse({ cause: 'storage-quota', isAnswered: true });
+    if (channel.closed) return;
+    channel.confirms?.resolve(number, false);
+    channel.confirms?.flush();
+    channel.host.flushSoon();
+  });
 }

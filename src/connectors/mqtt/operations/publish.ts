@@ -12,7 +12,7 @@ import { MqttError, REASON } from '../wire/reasons.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
-import type { PublishContent } from '../../../transport/publishes/retried-publishes.ts';
+import type { PublishContent } from '../../../transport/publishes/fingerprint.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
