@@ -1,4 +1,4 @@
-import type { BatchWaitRequest } from '../../core/batch-types.ts';
+import type { BatchReadRequest, BatchWaitRequest } from '../../core/batch-types.ts';
 import type { BrowseRequest, TakeRequest } from '../../core/browse-types.ts';
 import type { ChannelName } from '../../core/channel-name.ts';
 import type { ParkedRequest } from '../../core/commit-types.ts';
@@ -109,9 +109,9 @@ export const CALLS = {
   batches: row({
     kind: Ask.batches,
     toPlain(call: BatchCall): BatchCall {
-      return call[0] === 'read'
-        ? [call[0], Object.assign({}, call[1], { allocate: undefined, loan: undefined })]
-        : call;
+      if (call[0] !== 'read') return call;
+      const { allocate: _allocate, loan: _loan, ...sent } = call[1] as BatchReadRequest;
+      return [call[0], sent];
     },
     run({ partition: { batches } }, call, signalOf): Promise<unknown> {
       if (call[0] === 'settle') {
