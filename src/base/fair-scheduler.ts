@@ -28,6 +28,8 @@ export interface Share {
 
 interface Waiter {
   readonly share: Share;
+  /** The share's tag. Sorting then need not read the shares, which are spread over the heap. */
+  readonly tag: number;
   readonly resume: () => void;
 }
 
@@ -79,7 +81,7 @@ export class FairScheduler {
   /** Calls `resume`, which must not throw, when the share is next. The event loop polls for I/O before that. */
   wait(share: Share, resume: () => void): void {
     this.#limitCredit(share);
-    this.#waiters.push({ share, resume });
+    this.#waiters.push({ share, tag: share.tag, resume });
     this.#awaitPoll();
   }
 
@@ -141,7 +143,7 @@ export class FairScheduler {
       this.#virtualTime = this.#highestTag;
       return;
     }
-    this.#waiters.sort((a, b) => a.share.tag - b.share.tag);
+    this.#waiters.sort((a, b) => a.tag - b.tag);
     this.#awaitPoll();
     this.#chargeRunning();
     this.#resumeFirst(this.#waiters.length);

@@ -141,6 +141,8 @@ export interface Broker {
   baseOf(name: ChannelName): ChannelName;
   /** All aliases, or only those that are called `name` or point to it. */
   aliases(name?: ChannelName): readonly Alias[];
+  /** Increases whenever an alias is set or deleted. */
+  aliasVersion(): number;
 }
 
 /** Names, counts and the registry. It reaches no message and changes nothing. */

@@ -290,6 +290,10 @@ export class LocalBroker implements OpenBroker {
     return (kind === 'queue' ? this.#queues : this.#logs).unsortedNames();
   }
 
+  aliasVersion(): number {
+    return this.#queues.channels.aliases.version;
+  }
+
   aliases(name?: ChannelName): readonly Alias[] {
     return this.#queues.channels.aliases.list(name);
   }

@@ -424,6 +424,10 @@ export class ClusterBroker extends ChannelCalls implements OwnBroker {
     return this.#catalog.channels[kind].keys();
   }
 
+  aliasVersion(): number {
+    return this.#catalog.aliases.version;
+  }
+
   aliases(name?: ChannelName): readonly Alias[] {
     return this.#catalog.aliases.list(name);
   }

@@ -354,6 +354,10 @@ export class AuthorizedBroker extends ChannelCalls implements Broker {
     for (const name of this.#broker.channelNames(kind)) if (this.#client.sees(kind, name)) yield name;
   }
 
+  aliasVersion(): number {
+    return this.#broker.aliasVersion();
+  }
+
   aliases(name?: ChannelName): readonly Alias[] {
     const sees = (channel: ChannelName): boolean =>
       this.#client.sees('queue', channel) || this.#client.sees('log', channel);

@@ -95,6 +95,8 @@ export type Denials = (user: string, origin: Origin, channel: ChannelName) => nu
 export interface Gatekeeper {
   /** False if authorization is off, so that every client may do everything. */
   readonly enabled: boolean;
+  /** Increases with each change of the policy or of an alias. While it stays, a client keeps its rights to a channel that exists. */
+  readonly version: number;
   /** Clients are cached, so recent calls with the same id may return the same object. */
   clientOf(principal: string, origin: Origin): Client;
   /** For a protocol whose operations are finer than the three accesses. This client is checked and audited even if authorization is off. */
@@ -133,6 +135,7 @@ const CLIENTS_MAX = 10_000;
 /** Allows every client everything. */
 export class OpenGate implements Gatekeeper {
   readonly enabled = false;
+  readonly version = 0;
   readonly #broker: Broker;
   readonly #checking: PolicyGate;
 
@@ -189,6 +192,7 @@ export class PolicyGate implements Gatekeeper {
   readonly #tracked = new Map<Tracked, GatedClient>();
   readonly #watchers = new Set<() => void>();
   #policy: Policy;
+  #replacements = 0;
   readonly #refusals: Refusals[] = RESOURCE_KINDS.flatMap((kind) =>
     ACCESSES.map((access) => ({ kind, access, count: 0 })),
   );
@@ -213,6 +217,10 @@ export class PolicyGate implements Gatekeeper {
 
   get policy(): Policy {
     return this.#policy;
+  }
+
+  get version(): number {
+    return this.#replacements + this.broker.aliasVersion();
   }
 
   /** How often each access was refused since the start. */
@@ -262,6 +270,7 @@ export class PolicyGate implements Gatekeeper {
   /** Replaces the policy and ends the operations that it no longer allows. */
   replace(policy: Policy): void {
     this.#policy = policy;
+    this.#replacements++;
     for (const [tracked, client] of [...this.#tracked]) {
       if (client.may(tracked.requirement)) continue;
       this.#tracked.delete(tracked);

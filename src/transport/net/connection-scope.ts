@@ -87,6 +87,20 @@ class ScopedEvents {
     return this;
   }
 
+  /** Reports each `bytesMin` or more of a socket's input before its other listeners get it. Unlike `on`, it does not start the flow. */
+  onBytes(bytesMin: number, listener: (bytes: number) => void): this {
+    const scoped = this.#scoped(listener);
+    let count = 0;
+    this.#emitter.prependListener('data', (chunk: Buffer) => {
+      count += chunk.length;
+      if (count < bytesMin) return;
+      const bytes = count;
+      count = 0;
+      scoped(bytes);
+    });
+    return this;
+  }
+
   once(event: EventName, listener: Listener): this {
     const emitter = this.#emitter;
     const scoped = this.#scoped(listener);

@@ -21,7 +21,6 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
   let freeBytes = BURST_BYTES;
   let grantedBytes = 0;
   let readAt = 0;
-  let uncountedBytes = 0;
 
   const mayGoOn = (bytes: number): boolean => {
     if (bytes <= grantedBytes) {
@@ -40,12 +39,7 @@ export function paceInput(socket: Socket, bulk: BulkInput): void {
     return true;
   };
 
-  // Unlike `on`, this does not start the flow.
-  eventsOf(socket).prependListener('data', (chunk: Buffer) => {
-    uncountedBytes += chunk.length;
-    if (uncountedBytes < COUNTED_BYTES_MIN) return;
-    const length = uncountedBytes;
-    uncountedBytes = 0;
+  eventsOf(socket).onBytes(COUNTED_BYTES_MIN, (length) => {
     if (input.has('bulk-input') || mayGoOn(length)) return;
     input.set('bulk-input', true);
     bulk.wait(`${socket.remoteAddress ?? ''} ${socket.localPort ?? 0}`, () => {

@@ -1,7 +1,7 @@
 import { CreateQueueCommand, ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { v1 } from '@google-cloud/pubsub';
 import { credentials } from '@grpc/grpc-js';
-import { connect } from 'amqplib';
+import { connect, type Message } from 'amqplib';
 import { WebSocket } from 'ws';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ChannelName } from '../../../src/core/channel-name.ts';
@@ -274,5 +274,52 @@ describe('what a client holds when its right goes', () => {
     await channel.close();
     const held = () => server().running.broker.queueStats(name('amqp.default.orders-held'));
     await expect.poll(held).toMatchObject({ inFlight: 0, ready: 1 });
+  });
+});
+
+describe('a right that an AMQP channel has used before', () => {
+  /** Resolves with the code with which the broker closes the channel. */
+  const refusalOf = (channel: Awaited<ReturnType<typeof amqpChannel>>): Promise<unknown> =>
+    new Promise((resolve) => channel.on('error', ({ code }: { code?: number }) => resolve(code)));
+
+  it.each(['', 'orders-exchange'])('ends for its next publish to the exchange "%s"', async (exchange) => {
+    const channel = await amqpChannel();
+    await channel.assertQueue('orders-again');
+    await channel.assertExchange('orders-exchange', 'fanout');
+    const publish = () => channel.publish(exchange, 'orders-again', Buffer.from('x'));
+    for (let i = 0; i < 2; i++) publish();
+    await channel.checkQueue('orders-again');
+    server().replacePolicy([POLICY[0]]);
+    publish();
+    expect(await refusalOf(channel)).toBe(403);
+  });
+
+  it('ends for its next acknowledgement', async () => {
+    const channel = await amqpChannel();
+    await channel.assertQueue('orders-acked');
+    for (let i = 0; i < 2; i++) channel.sendToQueue('orders-acked', Buffer.from('x'));
+    await expect.poll(() => channel.checkQueue('orders-acked')).toMatchObject({ messageCount: 2 });
+    const [first, second] = [await channel.get('orders-acked'), await channel.get('orders-acked')];
+    channel.ack(first as Message);
+    await channel.checkQueue('orders-acked');
+    server().replacePolicy([POLICY[0]]);
+    channel.ack(second as Message);
+    expect(await refusalOf(channel)).toBe(403);
+    const stats = () => server().running.broker.queueStats(name('amqp.default.orders-acked'));
+    await expect.poll(stats).toMatchObject({ inFlight: 0, ready: 1 });
+  });
+
+  it("ends when its name becomes an alias of somebody else's queue", async () => {
+    const { broker } = server().running;
+    await broker.change([{ do: 'create-queue', channel: name('native.payroll') }]);
+    const channel = await amqpChannel();
+    const publish = () => channel.sendToQueue('orders-alias', Buffer.from('x'));
+    for (let i = 0; i < 2; i++) publish();
+    await channel.prefetch(1);
+    await broker.change([
+      { do: 'set-alias', alias: name('amqp.default.orders-alias'), channel: name('native.payroll') },
+    ]);
+    publish();
+    expect(await refusalOf(channel)).toBe(403);
   });
 });

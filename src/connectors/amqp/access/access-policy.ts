@@ -46,12 +46,10 @@ export const DEFAULT_EXCHANGE = 'amq.default';
 export interface AccessPolicy {
   /** When false, every login is accepted and every operation is allowed. */
   readonly enforced: boolean;
-  /** Increases whenever a permission is granted or revoked. */
+  /** Increases whenever a permission or a right may have been granted or revoked. */
   readonly version: number;
-  /**
-   * When true, permissions can change without `version` changing, so every publish must be checked.
-   */
-  readonly asksAlways: boolean;
+  /** Whether the broker's access rules apply, which also cover what RabbitMQ does not check. */
+  readonly hasRules: boolean;
   /** Returns the user's identity, or undefined when the login is refused. */
   login(credentials: Credentials, origin: Origin): Identity | undefined | Promise<Identity | undefined>;
   /** Whether the user's connection may continue with a new secret (connection.update-secret). */
@@ -105,7 +103,7 @@ export interface AccessPolicy {
 export const FREE_ACCESS: AccessPolicy = {
   enforced: false,
   version: 0,
-  asksAlways: false,
+  hasRules: false,
   login: ({ user }, origin) => ({ user, principal: user, tags: [], origin }),
   refresh: () => true,
   watch: () => () => undefined,
@@ -127,7 +125,10 @@ export const FREE_ACCESS: AccessPolicy = {
 export function rulesOnly(all: AccessPolicy): AccessPolicy {
   return {
     ...FREE_ACCESS,
-    asksAlways: all.asksAlways,
+    hasRules: all.hasRules,
+    get version() {
+      return all.version;
+    },
     isolates: (identity) => all.isolates(identity),
     allows: (...request) => all.rulesAllow(...request),
     rulesAllow: (...request) => all.rulesAllow(...request),

@@ -81,7 +81,7 @@ describe('permissions', () => {
       { clientId: 'ann', channel: 'amqp\\.shop\\.orders', kinds, accesses: ['write'] },
     ]);
     const ann = identityOf('ann');
-    expect(one.asksAlways).toBe(true);
+    expect(one.hasRules).toBe(true);
     expect(one.allows(ann, '/', 'read', 'q')).toBe(true);
     expect(one.allows(ann, '/', 'write', 'q')).toBe(false);
     expect(one.allows(ann, 'shop', 'write', 'orders')).toBe(true);

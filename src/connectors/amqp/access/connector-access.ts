@@ -43,11 +43,10 @@ export class ConnectorAccess implements AccessPolicy {
   }
 
   get version(): number {
-    return this.#options.local.version;
+    return this.#options.local.version + this.#options.clients.rightsVersion();
   }
 
-  /** The broker's access rules can be replaced at any time. */
-  get asksAlways(): boolean {
+  get hasRules(): boolean {
     return this.#options.clients.hasRules;
   }
 

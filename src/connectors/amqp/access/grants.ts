@@ -26,6 +26,6 @@ export function grantRead(caller: Grantee, queue: string): ReadGrant {
 
 /** For changing a delivery while settling it, which RabbitMQ does not check, but the access rules do. Throws 403. */
 export function grantModify(caller: Grantee, queue: string): Pick<Broker, 'browse' | 'commit'> {
-  if (caller.access.asksAlways) requirePermission(caller, 'read', 'queue', queue);
+  if (caller.access.hasRules) requirePermission(caller, 'read', 'queue', queue);
   return ownBrokerOf(caller);
 }

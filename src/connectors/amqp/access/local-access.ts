@@ -58,7 +58,7 @@ interface Rules {
  */
 export class LocalAccess implements Omit<
   AccessPolicy,
-  | 'asksAlways'
+  | 'hasRules'
   | 'watch'
   | 'hasRightIn'
   | 'whileReadable'

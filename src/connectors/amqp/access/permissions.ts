@@ -68,7 +68,7 @@ export function requireAnyQueue({ access, identity, vhost }: Caller): void {
  */
 export function requirePublish(caller: Caller, exchange: string, routingKeys: readonly string[]): void {
   requirePermission(caller, 'write', 'exchange', exchange);
-  if (exchange !== '' || !caller.access.asksAlways) return;
+  if (exchange !== '' || !caller.access.hasRules) return;
   // For the default exchange, the access rules apply to the target queues, whether or not they
   // exist, so that only a user who may write to a queue learns whether it does. Direct replies are
   // exempt, because they go to the requester.

@@ -59,6 +59,9 @@ export class Acknowledgements {
    */
   #ofConsumers = 0;
   #timeouts: AckTimeouts | undefined;
+  /** The queue whose messages the client was last allowed to settle, and the version of the rights at that time. */
+  #allowedQueue: Queue | undefined;
+  #allowedVersion = 0;
 
   constructor(channel: AckedChannel) {
     this.#channel = channel;
@@ -136,7 +139,7 @@ export class Acknowledgements {
 
   /** Removes a delivery that the caller will settle at the broker. Throws 406 if the tag is not outstanding. */
   handOver(tag: number): Unacked {
-    if (this.#channel.host.access.asksAlways) this.#requireHeld(this.#unacked.find(tag));
+    if (this.#channel.host.access.hasRules) this.#requireHeld(this.#unacked.find(tag));
     const unacked = this.#unacked.take(tag);
     this.#settled(unacked);
     return unacked;
@@ -144,7 +147,7 @@ export class Acknowledgements {
 
   #settleOne(tag: number, how: SettleHow): void {
     const { host, transaction } = this.#channel;
-    if (host.access.asksAlways) this.#requireHeld(this.#unacked.find(tag));
+    if (host.access.hasRules) this.#requireHeld(this.#unacked.find(tag));
     const unacked = this.#unacked.take(tag);
     if (transaction !== undefined) {
       transaction.settle({ tag, unacked, how });
@@ -207,9 +210,16 @@ export class Acknowledgements {
    */
   #requireHeld(unacked: Unacked | undefined): void {
     const { access, identity, vhost } = this.#channel.host;
-    if (unacked === undefined || access.allows(identity, vhost.name, 'read', unacked.queue.name)) return;
-    access.noteRefusal(identity, vhost.name, 'read', unacked.queue.name);
-    throw refusedPermission(`queue '${unacked.queue.name}'`, vhost.name, identity);
+    if (unacked === undefined) return;
+    const { queue } = unacked;
+    const { version } = access;
+    if (queue === this.#allowedQueue && version === this.#allowedVersion) return;
+    if (!access.allows(identity, vhost.name, 'read', queue.name)) {
+      access.noteRefusal(identity, vhost.name, 'read', queue.name);
+      throw refusedPermission(`queue '${queue.name}'`, vhost.name, identity);
+    }
+    this.#allowedQueue = queue;
+    this.#allowedVersion = version;
   }
 
   #clock(): AckTimeouts {

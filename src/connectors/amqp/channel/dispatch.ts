@@ -26,7 +26,7 @@ const CHECKED = new Map(
     if (typeof needs !== 'function' && !REPEATABLE.test(name)) return [name, operation];
     const run: typeof operation.run = (channel, args) => {
       const { access, topology } = channel.host;
-      if (typeof needs === 'function' && (access.asksAlways || access.enforced)) needs(channel, args);
+      if (typeof needs === 'function' && (access.hasRules || access.enforced)) needs(channel, args);
       const running = operation.run(channel, args);
       if (running === undefined || !REPEATABLE.test(name)) return running;
       const again = async (): Promise<void> =>

@@ -9,7 +9,7 @@ export function ownerForNew(
   name: string,
   isExclusive: boolean,
 ): string | undefined {
-  if (!(access.enforced || access.asksAlways)) return undefined;
+  if (!(access.enforced || access.hasRules)) return undefined;
   const isIsolated = access.isolates(identity);
   // An exchange has the same name in the access rules, so it would become private too.
   if (vhost.exchanges.has(name) && !isIsolated) return undefined;

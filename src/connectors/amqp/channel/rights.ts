@@ -87,7 +87,7 @@ function toDeclareQueue(host: ChannelHost, name: string, args: MethodArgs<'queue
   if (exchange === undefined) return;
   requirePermission(host, toRedirect('read', exists), 'queue', name);
   requirePermission(host, toRedirect('write', exists), 'exchange', exchange);
-  if (exists || exchange !== '' || !access.asksAlways) return;
+  if (exists || exchange !== '' || !access.hasRules) return;
   // With the default exchange, the dead-letter routing key names the target queue. Without that
   // key, messages keep their own keys and can reach any queue.
   const key = decodeString(args.arguments.get('x-dead-letter-routing-key'));
@@ -151,7 +151,7 @@ export const AMQP_RIGHTS = {
   'tx.commit': {
     // The access rules may have changed since the publishes and acknowledgements.
     needs: ({ host, transaction }) => {
-      if (transaction === undefined || !host.access.asksAlways) return;
+      if (transaction === undefined || !host.access.hasRules) return;
       for (const { exchange, keys } of transaction.publishes) requirePublish(host, exchange, keys);
       for (const { unacked } of transaction.settlements)
         requirePermission(host, 'read', 'queue', unacked.queue.name);

@@ -19,7 +19,7 @@ export class Outbound {
   isMuted = false;
   #scheduled = false;
   /** Consumers that need new credit, because they acknowledged or their deliveries were written. */
-  #due: Consumer[] = [];
+  #due: Consumer[] | undefined;
 
   constructor(socket: Duplex, flushes: FlushQueue) {
     this.#flushes = flushes;
@@ -34,7 +34,11 @@ export class Outbound {
   }
 
   creditDue(consumer: Consumer): void {
-    if (this.#due.push(consumer) === 1) this.flushSoon();
+    if (this.#due !== undefined) this.#due.push(consumer);
+    else {
+      this.#due = [consumer];
+      this.flushSoon();
+    }
   }
 
   flushSoon(): void {
@@ -45,7 +49,7 @@ export class Outbound {
 
   flushAsScheduled(): void {
     this.#scheduled = false;
-    if (this.writer.pendingBytes > 0 || this.#due.length > 0) this.flush();
+    if (this.writer.pendingBytes > 0 || this.#due !== undefined) this.flush();
   }
 
   /** Writes the buffered frames now. */
@@ -53,7 +57,7 @@ export class Outbound {
     const buffers = this.writer.take();
     const socket = this.#socket;
     if (!socket.writable || this.isMuted) {
-      this.#due = [];
+      this.#due = undefined;
       return;
     }
     if (buffers.length > 1) socket.cork();
@@ -63,9 +67,9 @@ export class Outbound {
   }
 
   #giveCredit(): void {
-    if (this.#due.length === 0 || this.#socket.writableLength > AMQP_LIMITS.socketBufferBytes) return;
     const due = this.#due;
-    this.#due = [];
+    if (due === undefined || this.#socket.writableLength > AMQP_LIMITS.socketBufferBytes) return;
+    this.#due = undefined;
     for (const consumer of due) consumer.channel.refillCredit(consumer);
   }
 }

@@ -27,7 +27,7 @@ export function requirePolicyAccess(
   vhost: Vhost,
   policy: Policy,
 ): void {
-  if (!access.asksAlways) return;
+  if (!access.hasRules) return;
   const caller: Caller = { access: redirectionAccess(access), identity, vhost };
   // The policy is matched in isolation, because a policy with a higher priority that hides it now
   // may be removed later.

@@ -76,7 +76,8 @@ export class Batches {
   readonly #host: BatchesHost;
   readonly #router: Pick<PublishRouter, 'grant'>;
   readonly #routeAgain: (publish: PendingPublish) => void;
-  #batch = new Batch();
+  /** Made by its first publish, because one that waited for that would have left the CPU's caches. */
+  #batch: Batch | undefined;
   readonly #order = new BatchOrder<Batch>((batch) => this.#begin(batch));
   readonly #held: Batch[] = [];
   #retry: Timer | undefined;
@@ -115,9 +116,10 @@ export class Batches {
   add(publish: PendingPublish, copies: readonly OutgoingMessage[], copyBytes: number): void {
     // A batch is confirmed as a whole, and one channel's confirms must not wait for the failover of another's queue.
     const { topology, vhost } = this.#host;
-    if (this.#batch.publishes.at(-1)?.channel !== publish.channel && topology.sharing.spreads(vhost.name))
+    const last = this.#batch?.publishes.at(-1);
+    if (last !== undefined && last.channel !== publish.channel && topology.sharing.spreads(vhost.name))
       this.flush();
-    const batch = this.#batch;
+    const batch = (this.#batch ??= new Batch());
     this.#addTo(batch, publish, copies);
     batch.sentBytes += copyBytes * copies.length;
     const count = batch.messages.length + batch.events.length;
@@ -150,8 +152,8 @@ export class Batches {
   /** Passes the current batch to the broker. */
   flush(): void {
     const batch = this.#batch;
-    if (batch.publishes.length === 0) return;
-    this.#batch = new Batch();
+    if (batch === undefined) return;
+    this.#batch = undefined;
     this.#order.add(batch);
   }
 

@@ -19,7 +19,6 @@ interface LastRoute {
   readonly publish: PublishMethod;
   readonly version: number;
   readonly accessVersion: number;
-  readonly keys: readonly string[];
   readonly queues: readonly Queue[];
 }
 
@@ -92,11 +91,8 @@ export class PublishRouter {
       last?.publish === publish &&
       last.version === vhost.version &&
       last.accessVersion === accessVersion
-    ) {
-      if (this.#host.access.asksAlways)
-        PUBLISH_RIGHTS.each.target(this.#host, publish.args.exchange, last.keys);
+    )
       return last.queues;
-    }
     const keys = keysOf(publish, read);
     const exchange = this.#exchange(publish, keys);
     let usesProperties = false as boolean;
@@ -107,7 +103,7 @@ export class PublishRouter {
     const queues = vhost.route(exchange, keys, properties);
     this.lastExchange = exchange;
     this.#lastRoute =
-      plain && !usesProperties ? { publish, version: vhost.version, accessVersion, keys, queues } : undefined;
+      plain && !usesProperties ? { publish, version: vhost.version, accessVersion, queues } : undefined;
     return queues;
   }
 

@@ -47,7 +47,8 @@ export class FrameWriter {
   #buffer: Buffer = NO_BUFFER;
   #start = 0;
   #at = 0;
-  #done: Buffer[] = [];
+  /** The pieces before `#start`. Most writes have only one piece, and need no list. */
+  #done: Buffer[] | undefined;
   #doneBytes = 0;
   #nextSize = BUFFER_BYTES_MIN;
 
@@ -134,9 +135,10 @@ export class FrameWriter {
   take(): readonly Buffer[] {
     const bytes = this.pendingBytes;
     if (bytes === 0) return [];
-    this.#seal();
-    const done = this.#done;
-    this.#done = [];
+    if (this.#done !== undefined) this.#seal();
+    const done = this.#done ?? [this.#buffer.subarray(this.#start, this.#at)];
+    this.#start = this.#at;
+    this.#done = undefined;
     this.#doneBytes = 0;
     // The last write determines the next buffer's size, so that idle connections hold little and
     // busy ones need one buffer.
@@ -189,7 +191,7 @@ export class FrameWriter {
     const at = this.#room(FRAME_HEADER_BYTES);
     this.#writeHead(at, type, channel, payload.length);
     this.#seal();
-    this.#done.push(Buffer.from(payload.buffer, payload.byteOffset, payload.length));
+    (this.#done ??= []).push(Buffer.from(payload.buffer, payload.byteOffset, payload.length));
     this.#doneBytes += payload.length;
     const endAt = this.#room(1);
     this.#buffer[endAt] = FRAME_END;
@@ -233,7 +235,7 @@ export class FrameWriter {
 
   #seal(): void {
     if (this.#at === this.#start) return;
-    this.#done.push(this.#buffer.subarray(this.#start, this.#at));
+    (this.#done ??= []).push(this.#buffer.subarray(this.#start, this.#at));
     this.#doneBytes += this.#at - this.#start;
     this.#start = this.#at;
   }

@@ -31,6 +31,8 @@ export interface ProtocolClient extends Client {
 export interface Clients {
   /** False when there are no access rules, so a connector can skip its own checks. */
   readonly hasRules: boolean;
+  /** See `Gatekeeper.version`. */
+  rightsVersion(): number;
   /** Absent unless a quota is configured or can be stored. */
   readonly quotas?: Quotas | undefined;
   /** Absent unless a storage quota is configured. */
@@ -86,6 +88,7 @@ export function createClients(
   });
   return {
     hasRules: gate.enabled,
+    rightsVersion: () => gate.version,
     watch: (seen) => gate.watch?.(seen) ?? (() => undefined),
     quotas,
     storageQuotas: parts.storageQuotas,

@@ -4,6 +4,12 @@ import type { ChannelName } from '../../channel-name.ts';
 export class AliasTable {
   readonly #channels = new Map<string, ChannelName>();
   readonly #aliasesByChannel = new Map<ChannelName, Set<string>>();
+  #version = 0;
+
+  /** Increases with each change. */
+  get version(): number {
+    return this.#version;
+  }
 
   get size(): number {
     return this.#channels.size;
@@ -44,6 +50,7 @@ export class AliasTable {
   }
 
   clear(): void {
+    this.#version++;
     this.#channels.clear();
     this.#aliasesByChannel.clear();
   }
@@ -53,6 +60,7 @@ export class AliasTable {
   }
 
   #unlink(alias: string): void {
+    this.#version++;
     const channel = this.#channels.get(alias);
     if (channel === undefined) return;
     const aliases = this.#aliasesByChannel.get(channel);

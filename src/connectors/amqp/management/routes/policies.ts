@@ -132,7 +132,7 @@ function known(
 function policiesSeen(api: Api, { identity }: ApiCall, vhost: Vhost, side: PolicySide): readonly Policy[] {
   const { access } = api.context;
   const all = vhost.policies.all(side);
-  if (!access.asksAlways || api.monitors(identity) || api.hasTag(identity, 'policymaker', vhost.name))
+  if (!access.hasRules || api.monitors(identity) || api.hasTag(identity, 'policymaker', vhost.name))
     return all;
   const applied = new Set(
     [...vhost.queues.values(), ...vhost.exchanges.values()]
