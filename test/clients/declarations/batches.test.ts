@@ -1,9 +1,10 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Vhost } from '../../../src/connectors/amqp/topology/vhost.ts';
 import { BrokerError } from '../../../src/core/errors.ts';
 import type { Change } from '../../../src/core/registry/types.ts';
 import { STEPS_PER_BATCH_MAX } from '../../../src/ops/declarations/batches.ts';
 import { settle, startSite, type Site } from './edits.ts';
-import { aws } from './rig.ts';
+import { amqp, aws } from './rig.ts';
 
 const NAMES = Array.from({ length: STEPS_PER_BATCH_MAX + 20 }, (_, i) => `q${i}`);
 const queues = (names: readonly string[], VisibilityTimeout: number) =>
@@ -38,6 +39,25 @@ describe('apply', () => {
       expect(applied).toEqual({ ...planned, isApplied: true });
     }
     expect([sizes, await site.ids('sqs-queue')]).toEqual([[], []]);
+  });
+
+  it('finds a binding without going through the others of its queue', async () => {
+    const site = await startSite();
+    const scans = vi.spyOn(Vhost.prototype, 'bindingsTo');
+    onTestFinished(() => scans.mockRestore());
+    const binding = { source: 'amq.topic', destination: 'all' };
+    const bindings = [
+      ...NAMES.map((name) => ({ ...binding, routingKey: `${name}.*/%` })),
+      ...[1, 2].map((n) => ({ ...binding, routingKey: 'q0.*/%', arguments: { n } })),
+    ];
+    expect(await settle(site, amqp({ queues: ['all'], bindings }))).toContain(
+      `${bindings.length + 1} created`,
+    );
+    await settle(site, amqp({ queues: ['all'], bindings: bindings.slice(-1) }));
+    expect(await site.get('resources?kind=amqp-binding')).toMatchObject({
+      resources: [{ name: expect.stringContaining('{"n":2}') }],
+    });
+    expect(scans.mock.calls.length).toBeLessThan(NAMES.length);
   });
 
   it('refuses a step of a batch only if it also fails alone, and does the others', async () => {

@@ -25,6 +25,7 @@ import { bindingKey, resourceKey } from '../topology/records.ts';
 import { delayQueueOf } from '../topology/stream-delays.ts';
 import type { Binding, Exchange, Queue } from '../model/types.ts';
 import type { Vhost } from '../topology/vhost.ts';
+import { bindingWithId } from './binding-ids.ts';
 
 const HOW_TO_DELETE = "with queue.delete from an AMQP client, or through RabbitMQ's management API.";
 
@@ -37,7 +38,7 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
       collection(
         'amqp-exchange',
         AMQP_EXCHANGE,
-        function* exchanges(vhost, [name]) {
+        function* exchanges(vhost, name) {
           for (const one of valuesOf(vhost.exchanges, name)) yield exchange(mapping, vhost, one);
         },
         function* alternating(vhost, relation, { name }) {
@@ -57,7 +58,7 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
         ...collection(
           'amqp-queue',
           AMQP_QUEUE,
-          function* queues(vhost, [name]) {
+          function* queues(vhost, name) {
             for (const one of valuesOf(vhost.queues, name)) yield queue(vhost, one);
           },
           function* deadLettering(vhost, relation, { name }) {
@@ -67,49 +68,62 @@ export function amqpResources(config: AmqpConfig, vhosts: () => readonly Vhost[]
           },
         ),
       },
-      collection(
-        'amqp-binding',
-        AMQP_BINDING,
-        function* bindings(vhost, parts) {
-          for (const one of bindingsOf(vhost, parts)) yield binding(mapping, vhost, one);
+      {
+        ...collection(
+          'amqp-binding',
+          AMQP_BINDING,
+          function* bindings(vhost, name) {
+            // A binding has no name of its own.
+            if (name !== undefined) return;
+            for (const source of vhost.exchanges.keys())
+              for (const one of vhost.bindingsFrom(source)) yield binding(mapping, vhost, one);
+          },
+          function* bound(vhost, relation, { kind, name }) {
+            if (relation === 'source' && kind === 'amqp-exchange')
+              for (const one of vhost.bindingsFrom(name)) yield binding(mapping, vhost, one);
+            if (relation === 'target')
+              for (const one of vhost.bindingsTo({
+                kind: kind === 'amqp-queue' ? 'queue' : 'exchange',
+                name,
+              }))
+                yield binding(mapping, vhost, one);
+          },
+        ),
+        get(id) {
+          const vhost = vhostOfId(vhosts(), id);
+          const found = vhost && bindingWithId(vhost, id);
+          return vhost && found && binding(mapping, vhost, found);
         },
-        function* bound(vhost, relation, { kind, name }) {
-          if (relation === 'source' && kind === 'amqp-exchange')
-            for (const one of vhost.bindingsFrom(name)) yield binding(mapping, vhost, one);
-          if (relation === 'target')
-            for (const one of vhost.bindingsTo({ kind: kind === 'amqp-queue' ? 'queue' : 'exchange', name }))
-              yield binding(mapping, vhost, one);
-        },
-      ),
+      },
     ],
     find: (channel) => (channel.startsWith(PREFIX) ? findQueue(vhosts(), channel) : undefined),
   };
 }
 
 /**
- * Returns the function that makes a collection. `resourcesIn` gives the resources of a virtual host, or only those that the further parts of an id name. `linkedIn` gives those that
+ * Returns the function that makes a collection. `resourcesIn` gives the resources of a virtual host, or only those of one name. `linkedIn` gives those that
  * may link to a queue or exchange of that virtual host.
  */
 function collectionsIn(vhosts: () => readonly Vhost[], mapping: QueueChannelMapping) {
   return (
     kind: string,
     description: KindDescription,
-    resourcesIn: (vhost: Vhost, parts: readonly string[]) => Iterable<Resource>,
+    resourcesIn: (vhost: Vhost, name: string | undefined) => Iterable<Resource>,
     linkedIn: (vhost: Vhost, relation: ResourceLink['relation'], target: Resource) => Iterable<Resource>,
   ): ResourceCollection => {
     function* each(): Iterable<Resource> {
-      for (const vhost of vhosts()) yield* resourcesIn(vhost, []);
+      for (const vhost of vhosts()) yield* resourcesIn(vhost, undefined);
     }
     return {
       kind,
       description,
       each,
-      named: (name) => vhosts().flatMap((vhost) => [...resourcesIn(vhost, [name])]),
+      named: (name) => vhosts().flatMap((vhost) => [...resourcesIn(vhost, name)]),
       list: () => [...each()].sort((a, b) => (a.id < b.id ? -1 : 1)),
       get(id) {
-        const [vhostName, name = '', ...more] = id.split('/', 4).map((part) => percentDecode(part) ?? '');
+        const [vhostName, name = ''] = id.split('/', 2).map((part) => percentDecode(part) ?? '');
         for (const vhost of vhosts().filter((one) => one.name === vhostName))
-          for (const resource of resourcesIn(vhost, [name, ...more])) if (resource.id === id) return resource;
+          for (const resource of resourcesIn(vhost, name)) if (resource.id === id) return resource;
         return undefined;
       },
       missingAt(channel) {
@@ -119,12 +133,16 @@ function collectionsIn(vhosts: () => readonly Vhost[], mapping: QueueChannelMapp
         return { id: resourceKey(vhost, name), name };
       },
       linkedTo(relation, target) {
-        const vhostName = percentDecode(target.id.slice(0, target.id.indexOf('/')));
-        const vhost = vhosts().find(({ name }) => name === vhostName);
+        const vhost = vhostOfId(vhosts(), target.id);
         return vhost === undefined ? [] : linkedIn(vhost, relation, target);
       },
     };
   };
+}
+
+function vhostOfId(vhosts: readonly Vhost[], id: string): Vhost | undefined {
+  const wanted = percentDecode(id.slice(0, id.indexOf('/')));
+  return vhosts.find(({ name }) => name === wanted);
 }
 
 function vhostAt(
@@ -137,17 +155,6 @@ function vhostAt(
 
 function scopeOf(vhost: string): string | undefined {
   return vhost === '/' ? undefined : vhost;
-}
-
-/** All bindings, or those of the endpoint with fewer bindings, if the parts of an id name a source and a destination. */
-function* bindingsOf(vhost: Vhost, [source, kind, name = '']: readonly string[]): Iterable<Binding> {
-  if (source === undefined) {
-    for (const exchange of vhost.exchanges.keys()) yield* vhost.bindingsFrom(exchange);
-    return;
-  }
-  const from = vhost.bindingsFrom(source);
-  const to = vhost.bindingsTo({ kind: kind === 'queue' ? 'queue' : 'exchange', name });
-  yield* from.size < to.size ? from : to;
 }
 
 /** All values, or only the one of that name. */

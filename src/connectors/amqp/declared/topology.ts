@@ -24,6 +24,7 @@ import { InProcessClient } from '../management/in-process-client.ts';
 import { readable } from '../mapping/edited-properties.ts';
 import { METADATA_HEADER } from '../mapping/foreign-message.ts';
 import { tableFromJson, tableToJson } from '../mapping/json-headers.ts';
+import { bindingWithId } from './binding-ids.ts';
 import { amqpResources, appendToStream } from './resources.ts';
 import { withShovels } from '../shovels/resources.ts';
 import { bindingKey, resourceKey } from '../topology/records.ts';
@@ -173,14 +174,11 @@ function bindingOperations(context: AdminContext): ResourceOperations<Declared<'
       return isAutoDelete ? [{ kind: 'amqp-exchange', id: resourceKey(vhost, source) }] : [];
     },
     async delete(actor, resource) {
-      const { vhost, source, destination, destinationType } = resource.describe()
-        .definition as Declared<'bindings'>;
+      const { vhost } = resource.describe().definition as Declared<'bindings'>;
       const client = await clientOf(context, actor, vhost);
       // The stored binding is used, because JSON does not keep the types of its arguments.
-      const from = client.vhost.bindingsFrom(source);
-      const to = client.vhost.bindingsTo({ kind: destinationType, name: destination });
-      for (const binding of [...(from.size < to.size ? from : to)])
-        if (bindingKey(vhost, binding) === resource.id) await call(client, 'unbind', binding);
+      const binding = bindingWithId(client.vhost, resource.id);
+      if (binding !== undefined) await call(client, 'unbind', binding);
     },
   };
 }
