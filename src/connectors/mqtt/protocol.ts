@@ -64,6 +64,7 @@ function createServer(config: MqttConfig, context: ServerContext): ProtocolServe
       systemTopics: services.systemTopics,
       users: new Logins(context.identity, context.credentials),
       hasRules: context.clients.hasRules,
+      rightsVersion: () => context.clients.rightsVersion(),
       onSubscribing: (filters) => context.bridge?.exchange?.onSubscribing?.(filters),
     },
     status: () => ({ counters: { ...counters } }),

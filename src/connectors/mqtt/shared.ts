@@ -15,6 +15,8 @@ export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscripti
   readonly writer: Pick<Writer, 'forget'>;
   readonly users: Logins;
   readonly hasRules: boolean;
+  /** See `Gatekeeper.version`. */
+  readonly rightsVersion: () => number;
   /** Waits until a running migration forwards the old broker's messages for these filters. */
   onSubscribing(filters: readonly string[]): Promise<void> | undefined;
 }

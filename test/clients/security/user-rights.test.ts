@@ -237,3 +237,20 @@ describe('the audit log', { timeout: 60_000 }, () => {
     );
   });
 });
+
+it("ends an MQTT client's rights to the topics that it has just used", async () => {
+  const user = await add('repeater', { read: ['mqtt.r/#', 'mqtt.s'], write: ['mqtt.w'] });
+  const [client, root] = [await device(user), await device()];
+  const received: string[] = [];
+  client.on('message', (topic) => received.push(topic));
+  for (const topic of ['r/a', 's']) await root.publishAsync(topic, 'x', { qos: 1, retain: true });
+  await client.publishAsync('w', 'x', { qos: 1 });
+  await client.subscribeAsync('r/#');
+  await expect.poll(() => received).toEqual(['r/a']);
+
+  await ok('PATCH users/repeater', { revoke: { read: ['mqtt.r/#'], write: ['mqtt.w'] } });
+  await expect(client.publishAsync('w', 'x', { qos: 1 })).rejects.toThrow('Not authorized');
+  await root.publishAsync('r/a', 'x', { qos: 1 });
+  await client.subscribeAsync('s');
+  await expect.poll(() => received).toEqual(['r/a', 's']);
+});

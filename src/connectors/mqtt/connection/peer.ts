@@ -1,6 +1,7 @@
 import type { Drop } from '../../../core/drop-reasons.ts';
 import type { ConsumerConnection } from '../../../core/ports/observer.ts';
 import type { ProtocolClient } from '../../kit/access/clients.ts';
+import type { PublishGrant } from '../../../core/access/grants.ts';
 import { connectionOf } from '../../../transport/net/consumer-connection.ts';
 import type { DirectCopy } from '../publishing/copies.ts';
 import type { Link } from '../sessions/link.ts';
@@ -25,6 +26,9 @@ const VERSION_NAMES = { 3: 'MQTT 3.1', 4: 'MQTT 3.1.1', 5: 'MQTT 5' };
 /** A longer topic gets no alias, because the connection would have to remember it. */
 const ALIASED_LENGTH_MAX = 1024;
 
+/** No account has the memory of a remembered topic. */
+const REMEMBERED_TOPIC_LENGTH_MAX = 256;
+
 /** A client whose CONNECT has been accepted, with what it has asked for. */
 export class Peer implements Link {
   readonly connection: PeerConnection;
@@ -40,6 +44,10 @@ export class Peer implements Link {
   /** Topic aliases last as long as the connection, and each direction has its own. */
   #sentAliases: Map<string, number> | undefined;
   #receivedAliases: Map<number, string> | undefined;
+  /** The topics that the client was last allowed to read and to write. Most clients use the same one again and again. */
+  #readTopic: string | undefined;
+  #written: { readonly topic: string; readonly grant: PublishGrant } | undefined;
+  #rightsVersion = 0;
 
   constructor(
     connection: PeerConnection,
@@ -79,10 +87,29 @@ export class Peer implements Link {
   }
 
   mayRead(topic: string): boolean {
-    return (
-      !this.connection.shared.hasRules ||
-      this.client.may({ kind: 'queue', access: 'read', channel: topicChannel(topic) })
-    );
+    if (!this.connection.shared.hasRules) return true;
+    this.#forgetChangedRights();
+    if (topic === this.#readTopic) return true;
+    if (!this.client.may({ kind: 'queue', access: 'read', channel: topicChannel(topic) })) return false;
+    if (topic.length <= REMEMBERED_TOPIC_LENGTH_MAX) this.#readTopic = topic;
+    return true;
+  }
+
+  /** Throws AccessDenied unless the client may publish to the topic. */
+  grantTo(topic: string): PublishGrant {
+    this.#forgetChangedRights();
+    if (topic === this.#written?.topic) return this.#written.grant;
+    const grant = this.connection.shared.publisher.grantTo(this.client, topic);
+    if (topic.length <= REMEMBERED_TOPIC_LENGTH_MAX) this.#written = { topic, grant };
+    return grant;
+  }
+
+  #forgetChangedRights(): void {
+    const version = this.connection.shared.rightsVersion();
+    if (version === this.#rightsVersion) return;
+    this.#rightsVersion = version;
+    this.#readTopic = undefined;
+    this.#written = undefined;
   }
 
   sendDirect(copy: DirectCopy, retain: boolean, subscriptionIds: readonly number[]): Drop | undefined {

@@ -92,7 +92,7 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
     );
   let grant: PublishGrant;
   try {
-    grant = shared.publisher.grantTo(client, message.topic);
+    grant = peer.grantTo(message.topic);
   } catch (error) {
     done(error, false);
     return;
