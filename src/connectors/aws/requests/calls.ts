@@ -30,9 +30,10 @@ export class Calls {
   readonly #host: CallHost;
   readonly #services: EndpointContext;
   readonly #signers: Signers;
-  /** The services with each client's broker in place of the connector's. */
-  readonly #servicesByBroker = new WeakMap<Broker, EndpointContext>();
-  #lastServices: EndpointContext | undefined;
+  /** The last services with each broker. They are kept, because a client's requests mostly have the same region. */
+  readonly #lastServices = new WeakMap<Broker, EndpointContext>();
+  /** Without access rules, all clients share one broker. */
+  #sharedBroker: Broker | undefined;
 
   constructor(host: CallHost, services: EndpointContext, signers: Signers) {
     this.#host = host;
@@ -52,10 +53,10 @@ export class Calls {
     const path = pathOf(exchange.url);
     const { clients } = this.#services;
     const config = callerConfig(this.#services.config, { exchange, parameters });
-    const caller = clients.clientOf(senderId, clients.hasRules ? originOfExchange(exchange) : UNKNOWN_HOST);
-    const client = clients.hasRules ? caller : WITHOUT_RULES;
-    const shared = this.#servicesWith(caller.broker);
-    let services = config === shared.config ? shared : { ...shared, config };
+    const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : WITHOUT_RULES;
+    const clientBroker =
+      client.broker ?? (this.#sharedBroker ??= clients.clientOf(senderId, UNKNOWN_HOST).broker);
+    let services = this.#servicesWith(clientBroker, config);
     if (isIdentified(client)) {
       const asked = { services, service, operation: operation.name, input, path };
       const broker = brokerForCall(client, asked);
@@ -88,7 +89,7 @@ export class Calls {
     const client = clients.hasRules ? clients.clientOf(senderId, originOfExchange(exchange)) : WITHOUT_RULES;
     const parts = { client, input, senderId, signed: accessKey !== '', path: pathOf(exchange.url) };
     const call = callAsDeclared(
-      this.#servicesIn(config),
+      this.#servicesWith(this.#services.broker, config),
       operation,
       (services) => new RequestCall(this.#host, exchange, { ...parts, services }),
     );
@@ -105,24 +106,19 @@ export class Calls {
   ): SendRequest | undefined {
     if (!this.#services.events.isObserved || !isSend(operation)) return undefined;
     const config = callerConfig(this.#services.config, { exchange, parameters });
-    const services = config === this.#services.config ? this.#services : { ...this.#services, config };
+    const services = this.#servicesWith(this.#services.broker, config);
     const senderId = senderOf(accessKeyOf(exchange.header('authorization'), parameters));
     return { services, service, operation, senderId, input: {}, path: pathOf(exchange.url) };
   }
 
-  #servicesWith(broker: Broker): EndpointContext {
-    let services = this.#servicesByBroker.get(broker);
-    if (services === undefined) {
-      services = { ...this.#services, broker };
-      this.#servicesByBroker.set(broker, services);
+  /** The services with a caller's broker and configuration in place of the connector's. */
+  #servicesWith(broker: Broker, config: AwsConfig): EndpointContext {
+    let services = this.#lastServices.get(broker);
+    if (services?.config !== config) {
+      services = { ...this.#services, broker, config };
+      this.#lastServices.set(broker, services);
     }
     return services;
-  }
-
-  /** The services with a caller's configuration. The last result is kept, because most requests have the same region. */
-  #servicesIn(config: AwsConfig): EndpointContext {
-    if (this.#lastServices?.config !== config) this.#lastServices = { ...this.#services, config };
-    return this.#lastServices;
   }
 }
 

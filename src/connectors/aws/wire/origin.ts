@@ -50,9 +50,12 @@ const FIXED_BYTES = MD5_AT + MD5_CHARS;
  */
 export function encodeOrigin(origin: SqsOrigin): Buffer {
   if (template === undefined || !isLike(origin, template.origin))
-    template = { origin, bytes: templateOf(origin) };
-  const { attributes } = origin;
+    template = { origin, bytes: templateOf(origin), sentAt: undefined };
+  const { attributes, sentAt } = origin;
   const { bytes } = template;
+  if (template.sentAt !== sentAt)
+    bytes.write(String(sentAt).padStart(TIME_CHARS, '0'), TIME_AT, TIME_CHARS, 'latin1');
+  template.sentAt = sentAt;
   const out = Buffer.allocUnsafe(
     bytes.length + (attributes === undefined ? 0 : MD5_CHARS + attributes.length),
   );
@@ -65,12 +68,11 @@ export function encodeOrigin(origin: SqsOrigin): Buffer {
   return out;
 }
 
-/** The previous message's encoding. The messages of a batch usually differ only in their id, checksum and attributes. */
-let template: { readonly origin: SqsOrigin; readonly bytes: Buffer } | undefined;
+/** The previous message's encoding. A client's messages usually differ only in their time, id, checksum and attributes. */
+let template: { readonly origin: SqsOrigin; readonly bytes: Buffer; sentAt: number | undefined } | undefined;
 
 function isLike(a: SqsOrigin, b: SqsOrigin): boolean {
   return (
-    a.sentAt === b.sentAt &&
     a.plainBody === b.plainBody &&
     a.senderId === b.senderId &&
     a.groupId === b.groupId &&
@@ -81,7 +83,7 @@ function isLike(a: SqsOrigin, b: SqsOrigin): boolean {
   );
 }
 
-/** Encodes everything before the attributes, with room for the id and the checksum. */
+/** Encodes everything before the attributes, with room for the time, the id and the checksum. */
 function templateOf(origin: SqsOrigin): Buffer {
   const { senderId, groupId, dedupId, traceHeader, topicArn, subject } = origin;
   const texts = [senderId, groupId, dedupId, traceHeader, topicArn, subject];
@@ -94,7 +96,6 @@ function templateOf(origin: SqsOrigin): Buffer {
     (topicArn === undefined ? 0 : HAS_TOPIC) |
     (subject === undefined ? 0 : HAS_SUBJECT) |
     (origin.plainBody === true ? PLAIN_BODY : 0);
-  out.write(String(origin.sentAt).padStart(TIME_CHARS, '0'), TIME_AT, TIME_CHARS, 'latin1');
   let at = FIXED_BYTES;
   for (const text of texts) at = writeText(out, at, text);
   return out;

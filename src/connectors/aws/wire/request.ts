@@ -83,20 +83,20 @@ function serviceOf(
   return SNS_ACTION.test(operation) ? 'sns' : 'sqs';
 }
 
+/** The last credential of an Authorization header, because a client repeats it in every request. */
+let lastCredential: { readonly text: string; readonly parts: readonly string[] } | undefined;
+
 /** Parts of the credential a request is signed with: access key, date, region, service. Empty when it is not signed. */
 export function credentialOf(
   authorization: string | undefined,
   parameters: ReadonlyMap<string, string> | undefined,
 ): readonly string[] {
   const start = credentialStart(authorization);
-  if (authorization !== undefined && start >= 0) {
-    const end = authorization.indexOf(',', start);
-    return authorization
-      .slice(start, end < 0 ? undefined : end)
-      .trim()
-      .split('/');
-  }
-  return parameters?.get('X-Amz-Credential')?.split('/') ?? [];
+  if (authorization === undefined || start < 0) return parameters?.get('X-Amz-Credential')?.split('/') ?? [];
+  const end = authorization.indexOf(',', start);
+  const text = authorization.slice(start, end < 0 ? undefined : end);
+  if (lastCredential?.text !== text) lastCredential = { text, parts: text.trim().split('/') };
+  return lastCredential.parts;
 }
 
 /** The access key of a credential; '' when a request is not signed. */

@@ -197,11 +197,10 @@ let lastTime: number | undefined;
  */
 export function timeOf(text: string): number | undefined {
   if (text === lastText) return lastTime;
-  const match = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z$/.exec(text);
-  if (match === null) return undefined;
-  const [, year, month, day, hour, minute, second] = match.map(Number);
+  if (!/^\d{8}T\d{6}Z$/.test(text)) return undefined;
+  const field = (at: number, digits = 2): number => Number(text.slice(at, at + digits));
   lastText = text;
-  lastTime = Date.UTC(year ?? 0, (month ?? 1) - 1, day, hour, minute, second);
+  lastTime = Date.UTC(field(0, 4), field(4) - 1, field(6), field(9), field(11), field(13));
   return lastTime;
 }
 

@@ -63,7 +63,9 @@ export class Logins {
 
   /** In a cluster, the caller must know that this node's registry is current. */
   secretsOf(name: string): readonly Secret[] {
-    return [this.#listed.secretOf(name) ?? [], this.#identity.users?.secretsOf(name) ?? []].flat();
+    const listed = this.#listed.secretOf(name);
+    const stored = this.#identity.users?.secretsOf(name) ?? [];
+    return listed === undefined ? stored : [listed, ...stored];
   }
 
   /** A stored credential replaces a listed password. An unknown user gets a salt too, but no secret. */

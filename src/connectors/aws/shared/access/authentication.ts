@@ -30,6 +30,8 @@ export class Authentication {
   readonly #attempts: Identity['attempts'];
   readonly #clock: Clock;
   readonly #keys = new Map<string, SigningKey>();
+  /** Saves building and hashing a name for `#keys` while one client sends. */
+  #lastKey: { readonly secret: Secret; readonly credential: string; readonly key: SigningKey } | undefined;
 
   constructor(credentials: CredentialList, clock: Clock, identity: Identity = NO_IDENTITY) {
     this.#logins = new Logins(identity, credentials);
@@ -53,9 +55,7 @@ export class Authentication {
    */
   check(request: SignedRequest, service: string | undefined, origin?: Origin): Signer {
     const { signature, secrets } = this.#read(request, service);
-    const secret = secrets.find(({ signingKey: key }) =>
-      isSignedWith(this.#keyOf(signature, key), request, signature),
-    );
+    const secret = secrets.find((one) => isSignedWith(this.#keyOf(signature, one), request, signature));
     if (secret === undefined) {
       throw mismatch(
         'The request signature we calculated does not match the signature you provided. Check your AWS Secret Access ' +
@@ -122,7 +122,16 @@ export class Authentication {
     }
   }
 
-  #keyOf(signature: Signature, secret: string): SigningKey {
+  #keyOf(signature: Signature, secret: Secret): SigningKey {
+    const { credential } = signature;
+    const last = this.#lastKey;
+    if (last?.secret === secret && last.credential === credential) return last.key;
+    const key = this.#findOrDeriveKey(signature, secret.signingKey);
+    this.#lastKey = { secret, credential, key };
+    return key;
+  }
+
+  #findOrDeriveKey(signature: Signature, secret: string): SigningKey {
     const name = `${secret}\n${signature.credential}`;
     const known = this.#keys.get(name);
     if (known !== undefined) return known;
