@@ -7,9 +7,15 @@ const FINGERPRINT = new RegExp(`sha256:[0-9a-f]{${FINGERPRINT_CHARS}}`, 'g');
 
 /** The settings as JSON with sorted keys, and without the members that are undefined. */
 export function canonicalState(settings: object): Definition {
-  const members = Object.entries(settings).filter(([, value]) => value !== undefined);
-  members.sort(([a], [b]) => (a < b ? -1 : 1));
-  return Object.fromEntries(members.map(([name, value]) => [name, canonicalValue(value)]));
+  const state: Record<string, unknown> = {};
+  // This runs for every declared resource in each plan and each list of problems, and `Object.fromEntries` is several times slower.
+  for (const name of Object.keys(settings).sort()) {
+    const value = canonicalValue((settings as Definition)[name]);
+    if (value === undefined) continue;
+    if (name !== '__proto__') state[name] = value;
+    else Object.defineProperty(state, name, { value, enumerable: true });
+  }
+  return state;
 }
 
 function canonicalValue(value: unknown): unknown {
