@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { ContentError } from './problem.ts';
 import { quickYaml } from './quick-yaml.ts';
 import { parseWithLines, parseYaml } from './yaml.ts';
 
@@ -11,7 +12,7 @@ const FILES = [
   '{"a": [1.0, "\\u00e9", null], "b": {}}',
 ];
 const TYPING_ERRORS = [
-  ...' \n\t\r:-#"\'[]{},&*|>?\\%@!\u00a0\ufeff',
+  ...Array.from(' \n\t\r:-#"\'[]{},&*|>?\\%@!\u00a0\ufeff'),
   '',
   ': ',
   '- ',
@@ -25,7 +26,7 @@ function outcomeOf(parse: typeof parseYaml, text: string): unknown {
     const { value, anchorHolders } = parse(text);
     return { value, anchorHolders };
   } catch (error) {
-    return { ...(error as Error), message: (error as Error).message };
+    return (error as ContentError).inFile('file');
   }
 }
 

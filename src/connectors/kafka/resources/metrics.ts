@@ -6,7 +6,7 @@ import type { MetricFamily } from '../../kit/connector.ts';
 import type { ServerContext } from '../../kit/hosting/protocol.ts';
 import { lagOf } from '../../kit/resources/partitions.ts';
 import { offsetsOfGroup } from '../groups/offsets.ts';
-import { storedGroup, storedGroupIds } from '../groups/stored-groups.ts';
+import { GROUP_KIND, storedGroup, storedGroupIds, type GroupRecord } from '../groups/stored-groups.ts';
 import { channelOf } from '../topics/names.ts';
 import { allTopics, findTopic } from '../topics/topics.ts';
 import type { RegistryView } from '../../../core/registry/types.ts';
@@ -26,10 +26,7 @@ interface Sources extends Pick<ServerContext, 'ownBroker' | 'placement' | 'clock
   readonly coordinated?: readonly RegistryView[] | undefined;
 }
 
-type Samples = Record<
-  'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'members' | 'pausedAt',
-  MetricSample[]
->;
+type Samples = Record<'records' | 'bytes' | 'partitionLag' | 'groupLag' | 'members', MetricSample[]>;
 
 /** The controller's leader reports the topics, and each coordinator its groups, so that a sum over the nodes is right. */
 async function readSamples({ ownBroker: broker, placement, clock, coordinated }: Sources): Promise<Samples> {
@@ -77,14 +74,7 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
   await Promise.resolve(broker.refresh([...read])).catch((error: unknown) => {
     if (!(error instanceof BrokerError)) throw error;
   });
-  const samples: Samples = {
-    records: [],
-    bytes: [],
-    partitionLag: [],
-    groupLag: [],
-    members: [],
-    pausedAt: [],
-  };
+  const samples: Samples = { records: [], bytes: [], partitionLag: [], groupLag: [], members: [] };
   for (const { topic, logs } of topics) {
     if (slice.isSpent()) await slice.next();
     const stats = logs.map((log) => broker.logStats(log));
@@ -93,8 +83,6 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
   }
   for (const { group, registry } of groups) {
     if (slice.isSpent()) await slice.next();
-    const { record, members } = storedGroup(registry, group);
-    if (record.pausedAt !== undefined) samples.pausedAt.push({ labels: { group }, value: record.pausedAt });
     if (shared.has(group) && shared.get(group) === undefined) continue;
     const lags = await slice.run(
       mapInSteps(offsetsOf(registry, group), ({ topic, partition, offset, finished }) => ({
@@ -109,9 +97,26 @@ async function readSamples({ ownBroker: broker, placement, clock, coordinated }:
     const isKnown =
       lags.length + others.length > 0 && others.every((log) => lagOf(0, broker.logStats(log)) === 0);
     if (isKnown) samples.groupLag.push({ labels: { group }, value });
-    samples.members.push({ labels: { group }, value: members.length });
+    samples.members.push({ labels: { group }, value: storedGroup(registry, group).members.length });
   }
   return samples;
+}
+
+/** The groups' series of the broker's metric. */
+async function pauseMetric({ ownBroker, coordinated }: Sources, seriesMax: number): Promise<MetricFamily> {
+  const paused: { readonly group: string; readonly pausedAt: number }[] = [];
+  for (const registry of coordinated ?? [ownBroker.registry])
+    await inSlices(storedGroupIds(registry), (group) => {
+      const pausedAt = registry.get<GroupRecord>(GROUP_KIND, group)?.value.pausedAt;
+      if (pausedAt !== undefined) paused.push({ group, pausedAt });
+    });
+  const longest = paused.sort((a, b) => a.pausedAt - b.pausedAt).slice(0, seriesMax);
+  return {
+    name: 'polymq_queue_paused',
+    help: `1 for each consumer group that an operator has paused, for the ${seriesMax} longest pauses.`,
+    type: 'gauge',
+    samples: longest.map(({ group }) => ({ labels: { group }, value: 1 })),
+  };
 }
 
 export async function lagMetrics(sources: Sources, seriesMax = SERIES_MAX): Promise<readonly MetricFamily[]> {
@@ -132,14 +137,8 @@ export async function lagMetrics(sources: Sources, seriesMax = SERIES_MAX): Prom
   const isShown = ({ labels }: MetricSample): number => Number(shown.has(labels?.['group']));
   // A group whose lag is unknown has members too.
   const members = samples.members.toSorted((a, b) => isShown(b) - isShown(a)).slice(0, seriesMax);
-  const paused = samples.pausedAt.toSorted((a, b) => a.value - b.value).slice(0, seriesMax);
   return [
-    {
-      name: 'polymq_queue_paused',
-      help: `1 for each consumer group that an operator has paused, for the ${seriesMax} longest pauses.`,
-      type: 'gauge',
-      samples: paused.map(({ labels = {} }) => ({ labels, value: 1 })),
-    },
+    await pauseMetric(sources, seriesMax),
     gauge(
       'partition_lag',
       `Offsets between a group's committed offset and the end of a partition, for the ${seriesMax} highest.`,
