@@ -280,9 +280,9 @@ module.exports = {
       severity: 'error',
       from: {
         path: '^src/',
-        pathNot: ['^src/(ops|app)/', '^src/input/files/(loose-|quick-)?yaml\\.ts$', '\\.test\\.ts$'],
+        pathNot: ['^src/(ops|app)/', '^src/input/files/(loose-)?yaml\\.ts$', '\\.test\\.ts$'],
       },
-      to: { path: '^node_modules/(pino|yaml|js-yaml|commander)/' },
+      to: { path: '^node_modules/(pino|yaml|commander)/' },
     },
     {
       name: 'no-dev-packages-in-the-product',

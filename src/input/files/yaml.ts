@@ -17,7 +17,6 @@ import { checkNesting, nestingError } from './expansion.ts';
 import { tryJson, withoutJsonComments } from './json.ts';
 import { withStrictIndentation } from './loose-yaml.ts';
 import { ContentError, lineAt, pastingError, type Path } from './problem.ts';
-import { quickYaml } from './quick-yaml.ts';
 import { Unquoted } from './scalars.ts';
 
 /** Values of one document, with every alias counted as a copy. */
@@ -80,32 +79,7 @@ interface YamlOptions {
  * Parses YAML, or JSON with or without comments. With `keepTags`, `!Ref x` is no error, and gives `{ '!Ref': x }`. Throws
  * ContentError with the line.
  */
-export function parseYaml(text: string, options: YamlOptions = {}): YamlDocument {
-  const contents = quickYaml(prepared(text));
-  if (contents === undefined) return parseWithLines(text, options);
-  const converter = new Converter(() => 0, options.aliasedValuesMax ?? VALUES_MAX, undefined);
-  const value = unlessRefused(() => converter.convert(contents, 0));
-  if (value === undefined) return parseWithLines(text, options);
-  let withLines: YamlDocument | undefined;
-  return {
-    value,
-    // Only an error or a warning needs a line.
-    lineOf: (path) => (withLines ??= unlessRefused(() => parseWithLines(text, options)))?.lineOf(path),
-    anchorHolders: converter.anchorHolders,
-  };
-}
-
-function unlessRefused<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (error instanceof ContentError) return undefined;
-    throw error;
-  }
-}
-
-/** The slow parser, which reads all of YAML and explains what is wrong. `parseYaml` must give the same results. */
-export function parseWithLines(
+export function parseYaml(
   text: string,
   { keepTags = false, aliasedValuesMax = VALUES_MAX, onLeniency }: YamlOptions = {},
 ): YamlDocument {
@@ -253,8 +227,7 @@ class Converter {
     if (isMap(node)) return this.#map(node, depth);
     if (!isSeq(node)) return isScalar(node) ? this.#scalar(node) : null;
     const list = node.items.map((item) => this.convert(item, depth + 1));
-    if (node.range)
-      this.#lines.set(list, new Map(node.items.map((item, index) => [index, this.#line(item)])));
+    this.#lines.set(list, new Map(node.items.map((item, index) => [index, this.#line(item)])));
     return list;
   }
 
@@ -298,7 +271,7 @@ class Converter {
       }
     }
     const table = Object.fromEntries(values);
-    if (node.range) this.#lines.set(table, lines);
+    this.#lines.set(table, lines);
     return table;
   }
 
