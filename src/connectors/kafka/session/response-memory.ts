@@ -62,9 +62,9 @@ export class ResponseWriter {
       if (loan !== undefined) this.#end(loan);
     };
     // A response of one chunk is a copy.
-    if (response.length > 1 && isLocal(this.#socket)) return writePieces(this.#socket, response, release);
-    if (loan !== undefined) this.#end(loan);
-    writePieces(this.#socket, response);
+    const mayRelease = response.length > 1 && isLocal(this.#socket);
+    if (!mayRelease && loan !== undefined) this.#end(loan);
+    writePieces(this.#socket, response, mayRelease ? release : undefined);
   }
 
   #end(loan: Loan): void {
