@@ -60,12 +60,19 @@ export const HEADLINE_ROWS: readonly HeadlineRow[] = [
     ['AWS SDK, receive and delete in tens, server CPU time'],
     ['AWS SDK, receive and delete in tens, rate'],
   ),
+  ...rowsOf('real-first-aws-sdk', 'fauxqs', ['AWS SDK, the first 2,000 sends to `dev`, server CPU time']),
   ...rowsOf(
     'real-pubsub-client',
     'emulator',
     ["Google's Node client, publish, server CPU time", 'Pub/Sub, CPU time of a publish (Node client)'],
     ["Google's Node client, publish, rate"],
     ["Google's Node client, subscribe, rate", 'Pub/Sub, receiving (Node client)'],
+  ),
+  ...rowsOf(
+    'real-first-pubsub-client',
+    'emulator',
+    ["Google's Node client, the first 12,000 publishes to `dev`, server CPU time"],
+    ["Google's Node client, the first 12,000 deliveries from `dev`, server CPU time"],
   ),
   ...rowsOf('cluster-amqplib', 'rabbitmq', [
     'Three hosts, amqplib, six queues with 100 unconfirmed messages each',

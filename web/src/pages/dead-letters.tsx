@@ -90,8 +90,11 @@ export function DeadLettersPage() {
                     keyOf={({ queue }) => queue.id}
                   />
                 ) : (
-                  <Empty icon="deadLetter" title="No dead-letter queues">
-                    {stranded.length === 0 && (
+                  <Empty
+                    icon="deadLetter"
+                    title={data.truncated ? 'No dead-letter queues among them' : 'No dead-letter queues'}
+                  >
+                    {stranded.length === 0 && !data.truncated && (
                       <p>
                         Give a <a href="#/queues">queue</a> one of these settings: <DeadLetterSettings />.
                       </p>
