@@ -76,16 +76,3 @@ it("leaves a thread its own limit for the young generation, whatever the user's 
     103,
   );
 });
-
-it.each([
-  ['optimizeEarly', true],
-  ['growWithUse', false],
-])('after %s, V8 optimizes a function within 300 calls: %s', (setting, isOptimized) => {
-  const script = `
-    (await import(${JSON.stringify(new URL('v8-settings.ts', import.meta.url).href)})).${setting}();
-    function probe(a) { return a * 2 + 1; }
-    for (let i = 0; i < 300; i++) probe(i);`;
-  const flags = ['--trace-opt', '--input-type=module'];
-  const trace = execFileSync(process.execPath, [...flags, '--eval', script], { encoding: 'utf8' });
-  expect(/marking .*<JSFunction probe /.test(trace)).toBe(isOptimized);
-});

@@ -67,12 +67,3 @@ export function growWithUse(environment: Readonly<Record<string, string | undefi
   setHeadroom(HEADROOM_BYTES, SMALL_HEAP_BYTES);
   new PerformanceObserver((list) => list.getEntries().forEach(afterCollection)).observe({ type: 'gc' });
 }
-
-/**
- * Call this once a broker for development and tests serves. V8 then optimizes a function after dozens of calls instead of hundreds,
- * because a test suite sends few messages. Set earlier, it would also optimize the code of the start.
- */
-export function optimizeEarly(): void {
-  setFlagsFromString('--invocation-count-for-maglev=50');
-  setFlagsFromString('--minimum-invocations-after-ic-update=50');
-}

@@ -8,7 +8,7 @@ import { startOnStandardPorts } from '../../dev/standard-ports.ts';
 import { crashOnBugs } from '../../process/crash-on-bugs.ts';
 import { collectNearLimit } from '../../process/memory-guard.ts';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.ts';
-import { growWithUse, optimizeEarly } from '../../process/v8-settings.ts';
+import { growWithUse } from '../../process/v8-settings.ts';
 import { explainListenFailure } from '../../serving/listen-failure.ts';
 import { SingleNodeRoot } from '../../single-node-root.ts';
 import { configOf } from '../options.ts';
@@ -94,7 +94,6 @@ export async function startPrivateBroker(
     throw new CommandFailure(EXIT.failed, [`cannot start: ${reason}`]);
   }
   growWithUse(terminal.environment);
-  optimizeEarly();
 }
 
 async function endOf(input: AsyncIterable<Buffer>): Promise<void> {

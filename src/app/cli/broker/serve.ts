@@ -8,7 +8,7 @@ import { ConfigWatch } from '../../reload/config-watch.ts';
 import type { Instance, RunningBroker } from '../../start.ts';
 import { VERSION } from '../../version.ts';
 import { releaseMemoryAfterBursts } from '../../process/memory-release.ts';
-import { growWithUse, optimizeEarly } from '../../process/v8-settings.ts';
+import { growWithUse } from '../../process/v8-settings.ts';
 import {
   addSettings,
   configOf,
@@ -114,7 +114,6 @@ async function serve(command: Command, terminal: Terminal): Promise<void> {
       stopped: stopped.done,
       onReady: (running) => {
         growWithUse(terminal.environment);
-        if (command.name() === 'dev') optimizeEarly();
         log.info('ready', readyFields(running));
         if (banner !== undefined) output.write(banner(running, terminal.environment));
       },
