@@ -176,7 +176,7 @@ export const QUEUE_REQUESTS: SampleList = [
     {
       cross: request('consume', (p, profile) => p.consume({ ...CONSUME, profile }), CONSUMER, 0, 'profile'),
       base: { prefetch: 1 },
-      values: { prefetch: 2, pause: nothing, heldFor: nothing },
+      values: { prefetch: 2, pause: nothing, heldFor: nothing, unacknowledged: () => 1 },
     },
   ],
   [
