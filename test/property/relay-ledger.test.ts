@@ -88,9 +88,10 @@ function connect(plan: Plan) {
       if (isStored) copy.accept('stored');
       else
         await new Promise<void>((answer) =>
-          copy.whenAnswerable('storage-quota', () =>
-            answer(copy.refuse({ cause: 'storage-quota', isAnswered: true })),
-          ),
+          copy.whenAnswerable('storage-quota', () => {
+            copy.refuse({ cause: 'storage-quota', isAnswered: true });
+            answer();
+          }),
         );
       return isStored;
     },

@@ -86,9 +86,9 @@ const CASES = ANSWERED.flatMap((relay) =>
 it.each(CASES)('$name forwards its messages $pace through a storage quota', async (given) => {
   const { relay, pace } = given;
   const { client, acks, copies, takeCopies, sourceStats } = await prepare(relay);
-  const { waitFor } = watchRefusals();
+  const refusals = watchRefusals();
   const send = (i: number): Promise<boolean> =>
-    waitFor(client.publishAndWait!(Buffer.from(ORIGINALS[i]!.padEnd(QUOTA_BYTES))));
+    refusals.waitFor(client.publishAndWait!(Buffer.from(ORIGINALS[i]!.padEnd(QUOTA_BYTES))));
   expect(await send(0)).toBe(true);
   if (pace === 'all at once') expect(await Promise.all([send(1), send(2)])).toEqual([false, false]);
   // Without a pause, an AMQP 1.0 library sends the next copy ahead of the acknowledgement. Only a second attempt then shows that it retries.

@@ -137,8 +137,7 @@ export class Publisher {
     if (refusal !== undefined)
       return refuseForQuota(
         this.#host,
-        channel,
-        recorded,
+        { channel, recorded },
         { publish, read, body, observed: undefined },
         refusal,
       );

@@ -46,8 +46,7 @@ export function quotaRefusalOf(
  */
 export function refuseForQuota(
   host: BatchesHost,
-  channel: AmqpChannel,
-  recorded: RecordedPublish,
+  { channel, recorded }: { readonly channel: AmqpChannel; readonly recorded: RecordedPublish },
   { publish, read, body }: Published,
   refusal: BrokerError,
 ): 'refused' {
