@@ -27,14 +27,24 @@ groups:
             or binding that fills it.
 
       - alert: PolymqQueuePaused
-        expr: max by (job, queue, group) (polymq_queue_paused) == 1
+        expr: max by (job, queue) (polymq_queue_paused{queue!=""}) == 1
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: 'The deliveries of {{ or $labels.queue $labels.group }} have been paused for more than 15 minutes.'
+          summary: 'The deliveries of {{ $labels.queue }} have been paused for more than 15 minutes.'
           description: >-
             Its time to live, its retention and its length limit still apply. When the reason for the pause is gone, run
-            `polymq resume {{ with $labels.group }}kafka-group {{ . }}{{ else }}{{ $labels.queue }}{{ end }}`.
+            `polymq resume {{ $labels.queue }}`.
+
+      - alert: PolymqGroupPaused
+        expr: max by (job, group) (polymq_queue_paused{group!=""}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The Kafka group {{ $labels.group }} has been paused for more than 15 minutes.'
+          description: >-
+            The retention of its topics still applies. When the reason for the pause is gone, run
+            `polymq resume kafka-group {{ $labels.group }}`.
 
       - alert: PolymqDeadLetters
         expr: sum by (job, queue) (increase(polymq_queue_dead_letters_total[10m])) > 0

@@ -14,6 +14,7 @@ import {
   seriesOf,
   type Series,
 } from '../support/deploy-files/monitoring.ts';
+import { runCli } from '../support/broker/cli.ts';
 import { startServer, urlOf, type ServerOptions } from '../support/broker/server.ts';
 import { TestAuthority } from '../support/harness/certificates.ts';
 
@@ -190,6 +191,7 @@ describe('the alert rules and the Grafana dashboard', { timeout: 120_000 }, () =
     const wire = await wireOf(running);
     await autoCreate(wire, 'clicks');
     await commit(wire, 'counter', 'clicks', [0]);
+    await runCli(running, ['pause', 'kafka-group', 'counter']);
     const partition = { partition: 0, channels: 1, owner: 'a', followers: [{ id: 'a', lag: 0 }] };
     const declarations = [{ place: 'routes[0] (a)', reason: 'It failed' }];
     const skippedDeclarations = { node: 'a', count: 1, declarations };

@@ -58,7 +58,7 @@ const CASES: readonly (readonly [string | undefined, Samples])[] = [
     { 'polymq_queue_oldest_message_age_seconds{queue="sqs.unused"}': '0+0x15 60+60x14' },
   ],
   ['PolymqQueuePaused', { 'polymq_queue_paused{queue="sqs.orders"}': '1+0x30' }],
-  ['PolymqQueuePaused', { 'polymq_queue_paused{group="billing"}': '1+0x30' }],
+  ['PolymqGroupPaused', { 'polymq_queue_paused{group="billing"}': '1+0x30' }],
   [undefined, { 'polymq_queue_paused{queue="sqs.orders"}': '_x25 1+0x4' }],
   ['PolymqDeadLetters', { 'polymq_queue_dead_letters_total{queue="sqs.orders"}': '0+0x25 1+0x4' }],
   ['PolymqConsumerProblem', { 'polymq_problems{code="group-blocked"}': '0+0x20 1+0x9' }],
