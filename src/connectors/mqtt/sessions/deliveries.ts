@@ -1,3 +1,4 @@
+import type { Removal } from '../../../transport/publishes/publish-ledger.ts';
 import { unpinDeliveries } from '../../../core/unpin-deliveries.ts';
 import { expiryTime } from '../../../base/expiry.ts';
 import { holderOf } from '../../../base/memory/holder.ts';
@@ -149,13 +150,18 @@ export class Deliveries {
     this.#inFlight.delete(packetId);
     // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
     const removal = reason >= FIRST_FAILURE ? 'reject' : 'ack';
+    if (this.#link.publishes.tryRemoval(removal, pending.publishesBefore)) pending.source.ack(pending);
+    else this.#removeBehindPublishes(pending, removal);
+    this.#pump();
+  }
+
+  #removeBehindPublishes(pending: Pending, removal: Removal): void {
     this.#link.publishes.checkRemoval(removal, pending.publishesBefore, (mustKeep) => {
       // A message comes again only after a close, which would end a session that cannot resume.
       const canResume = this.#session.isDurable && this.#session.expirySeconds > 0;
       if (mustKeep && (canResume || this.#isStopped)) this.#refusePuback(pending);
       else pending.source.ack(pending);
     });
-    this.#pump();
   }
 
   /** A message can be sent again only on a new connection [MQTT-4.4.0-1]. */

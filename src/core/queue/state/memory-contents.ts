@@ -11,10 +11,20 @@ const SPARSE_SLABS_MAX = 8;
 /** The sparse slabs and the open one are a fixed cost. Gaps beyond that are charged. */
 const UNCHARGED_GAP_BYTES = (SPARSE_SLABS_MAX + 1) * SLAB_BYTES;
 
+const NO_BYTES = new Uint8Array(0);
+
+interface Content {
+  bytes: Uint8Array;
+  /** Undefined if it has a buffer of its own, or has been released. */
+  slab: Slab | undefined;
+  /** The number of slots that share it. */
+  slots: number;
+}
+
 interface Slab {
   readonly bytes: Buffer;
-  /** Every slot that has had a content here. Some have been released or reused since. */
-  readonly slots: number[];
+  /** Some have been released since. */
+  readonly contents: Content[];
   usedBytes: number;
   liveBytes: number;
 }
@@ -24,12 +34,11 @@ interface Slab {
  * one, so a message that waits does not keep the memory of those that were consumed. No byte is overwritten, so earlier views stay valid.
  */
 export class MemoryContents {
-  readonly #bySlot = new NumberMap<Uint8Array>();
-  /** For contents that several slots share: how many do, besides the first. */
-  readonly #copies = new Map<Uint8Array, number>();
-  readonly #slabs = new Map<ArrayBufferLike, Slab>();
+  // No Map or Set holds a slab. Their outgrown tables would keep it alive until it is old, and only a full collection would then free it.
+  readonly #bySlot = new NumberMap<Content>();
   /** The oldest first. */
-  readonly #sparse = new Set<Slab>();
+  readonly #sparse: Slab[] = [];
+  #slabCount = 0;
   #open: Slab | undefined;
   #contentBytes = 0;
   #packedBytes = 0;
@@ -40,12 +49,12 @@ export class MemoryContents {
 
   /** The memory to charge. */
   get bytes(): number {
-    const gapBytes = this.#slabs.size * SLAB_BYTES - this.#packedBytes;
+    const gapBytes = this.#slabCount * SLAB_BYTES - this.#packedBytes;
     return this.#contentBytes + Math.max(0, gapBytes - UNCHARGED_GAP_BYTES);
   }
 
   get(slot: number): Uint8Array | undefined {
-    return this.#bySlot.get(slot);
+    return this.#bySlot.get(slot)?.bytes;
   }
 
   slots(): Iterable<number> {
@@ -53,93 +62,82 @@ export class MemoryContents {
   }
 
   /** Copies the content. */
-  keep(slot: number, content: Uint8Array): void {
-    this.#contentBytes += content.length;
-    this.#bySlot.set(
-      slot,
-      content.length > PACKED_BYTES_MAX ? ownedCopy(content) : this.#pack(slot, content),
-    );
+  keep(slot: number, bytes: Uint8Array): void {
+    const content: Content = { bytes, slab: undefined, slots: 1 };
+    if (bytes.length > PACKED_BYTES_MAX || bytes.length === 0) content.bytes = ownedCopy(bytes);
+    else this.#pack(content);
+    this.#contentBytes += bytes.length;
+    this.#bySlot.set(slot, content);
     this.#compact();
   }
 
   share(slot: number, original: number): void {
-    const content = this.#bySlot.get(original) as Uint8Array;
+    const content = this.#bySlot.get(original) as Content;
+    content.slots++;
     this.#bySlot.set(slot, content);
-    this.#copies.set(content, (this.#copies.get(content) ?? 0) + 1);
-    this.#slabs.get(content.buffer)?.slots.push(slot);
   }
 
   forget(slot: number): void {
     const content = this.#bySlot.get(slot);
     if (content === undefined) return;
     this.#bySlot.delete(slot);
-    const copies = this.#copies.size > 0 ? this.#copies.get(content) : undefined;
-    if (copies === undefined) this.#free(content);
-    else if (copies === 1) this.#copies.delete(content);
-    else this.#copies.set(content, copies - 1);
+    if (--content.slots === 0) this.#free(content);
   }
 
-  #free(content: Uint8Array): void {
-    this.#contentBytes -= content.length;
-    const slab = this.#slabs.get(content.buffer);
+  #free(content: Content): void {
+    const { slab } = content;
+    const { length } = content.bytes;
+    this.#contentBytes -= length;
     if (slab === undefined) return;
-    slab.liveBytes -= content.length;
-    this.#packedBytes -= content.length;
+    content.slab = undefined;
+    content.bytes = NO_BYTES;
+    slab.liveBytes -= length;
+    this.#packedBytes -= length;
     if (slab === this.#open) return;
     this.#classify(slab);
     this.#compact();
   }
 
-  #pack(slot: number, content: Uint8Array): Uint8Array {
-    const { length } = content;
+  /** Moves a content to the open slab. */
+  #pack(content: Content): void {
+    const { length } = content.bytes;
     const open = this.#open;
     const slab = open !== undefined && open.usedBytes + length <= SLAB_BYTES ? open : this.#openSlab();
     const start = slab.usedBytes;
-    slab.bytes.set(content, start);
-    slab.slots.push(slot);
+    slab.bytes.set(content.bytes, start);
+    slab.contents.push(content);
     slab.usedBytes += length;
     slab.liveBytes += length;
     this.#packedBytes += length;
-    return slab.bytes.subarray(start, start + length);
+    content.bytes = slab.bytes.subarray(start, start + length);
+    content.slab = slab;
   }
 
   #openSlab(): Slab {
     if (this.#open !== undefined) this.#classify(this.#open);
-    const slab: Slab = { bytes: Buffer.allocUnsafeSlow(SLAB_BYTES), slots: [], usedBytes: 0, liveBytes: 0 };
-    this.#slabs.set(slab.bytes.buffer, slab);
-    return (this.#open = slab);
+    this.#slabCount++;
+    this.#open = { bytes: Buffer.allocUnsafeSlow(SLAB_BYTES), contents: [], usedBytes: 0, liveBytes: 0 };
+    return this.#open;
   }
 
   #classify(slab: Slab): void {
     if (slab.liveBytes === 0) this.#drop(slab);
-    else if (slab.liveBytes < SPARSE_BYTES) this.#sparse.add(slab);
+    else if (slab.liveBytes < SPARSE_BYTES && !this.#sparse.includes(slab)) this.#sparse.push(slab);
   }
 
   #drop(slab: Slab): void {
-    this.#sparse.delete(slab);
-    this.#slabs.delete(slab.bytes.buffer);
+    const at = this.#sparse.indexOf(slab);
+    if (at >= 0) this.#sparse.splice(at, 1);
+    this.#slabCount--;
     this.#packedBytes -= slab.liveBytes;
   }
 
   #compact(): void {
-    while (this.#sparse.size > SPARSE_SLABS_MAX) this.#evacuate(this.#sparse.values().next().value as Slab);
+    while (this.#sparse.length > SPARSE_SLABS_MAX) this.#evacuate(this.#sparse[0] as Slab);
   }
 
   #evacuate(slab: Slab): void {
     this.#drop(slab);
-    const moved = new Map<Uint8Array, Uint8Array>();
-    for (const slot of slab.slots) {
-      const content = this.#bySlot.get(slot);
-      if (content?.buffer !== slab.bytes.buffer) continue;
-      const shared = moved.get(content);
-      if (shared !== undefined) this.#slabs.get(shared.buffer)?.slots.push(slot);
-      const next = shared ?? this.#pack(slot, content);
-      this.#bySlot.set(slot, next);
-      const copies = this.#copies.get(content);
-      if (copies === undefined) continue;
-      moved.set(content, next);
-      this.#copies.delete(content);
-      this.#copies.set(next, copies);
-    }
+    for (const content of slab.contents) if (content.slab === slab) this.#pack(content);
   }
 }
