@@ -110,8 +110,8 @@ export const CALLS = {
     kind: Ask.batches,
     toPlain(call: BatchCall): BatchCall {
       if (call[0] !== 'read') return call;
-      const { allocate: _allocate, loan: _loan, ...sent } = call[1] as BatchReadRequest;
-      return [call[0], sent];
+      const { loan: _loan, ...sent } = call[1] as BatchReadRequest;
+      return [call[0], Object.assign(sent, { allocate: undefined })];
     },
     run({ partition: { batches } }, call, signalOf): Promise<unknown> {
       if (call[0] === 'settle') {
