@@ -100,7 +100,7 @@ export class StorageQuotaHost {
     }
     if (logged.channels.has(channel) || logged.channels.size >= LOGGED_CHANNELS_MAX) return;
     logged.channels.add(channel);
-    log.warn('Refused a send that would reach a channel whose storage quota is used up', {
+    log.warn('Refused or delayed a send that would reach a channel whose storage quota is used up', {
       setting: 'QUOTAS_STORAGE',
       quota,
       channel,

@@ -3,11 +3,14 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../src/base/clock.ts';
-import { ANSWER_HOLD_MS } from '../../src/transport/publishes/held-answers.ts';
+import { Holder } from '../../src/base/memory/holder.ts';
+import { channelName } from '../../src/core/channel-name.ts';
 import { PublishLedger, type Removal } from '../../src/transport/publishes/publish-ledger.ts';
+import { ROOM_WAIT_LIMITS, RoomWait } from '../../src/transport/publishes/room-wait.ts';
 import { assertParameters, RUNS } from './core/budget.ts';
 
 const CONTENTS = ['x', 'y', 'z'];
+const SOURCE = channelName('source');
 
 const plans = fc.record({
   messages: fc.array(
@@ -20,14 +23,19 @@ const plans = fc.record({
   ),
   prefetch: fc.integer({ min: 1, max: 8 }),
   /** The next lists are read in a circle, one value for each step. */
-  refusals: fc.array(fc.boolean(), { maxLength: 12 }).map((list) => [...list, false]),
+  isFull: fc.array(fc.boolean(), { maxLength: 12 }).map((list) => [...list, false]),
+  stallsMs: fc.array(fc.constantFrom(0, 300, 2000, 2 * ROOM_WAIT_LIMITS.firstMs), {
+    minLength: 1,
+    maxLength: 4,
+  }),
   pauses: fc.array(fc.boolean(), { minLength: 1, maxLength: 7 }),
   lateOutcomes: fc.array(fc.boolean(), { minLength: 1, maxLength: 5 }),
   batches: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 3 }),
   mixesCopies: fc.boolean(),
   /** How often each copy is sent, by how many messages the acknowledgements are behind, and which open message goes on. */
   repeats: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 1, maxLength: 3 }),
-  lag: fc.integer({ min: 0, max: 1 }),
+  lag: fc.integer({ min: 0, max: 3 }),
+  sharesQuota: fc.boolean(),
   choices: fc.array(fc.nat(7), { minLength: 1, maxLength: 9 }),
 });
 type Plan = typeof plans extends fc.Arbitrary<infer T> ? T : never;
@@ -54,22 +62,27 @@ function connect(plan: Plan) {
   const ready = [...messages];
   const held = new Set<Message>();
   const stored: string[] = [];
-  const isRefused = inCircle(plan.refusals);
+  const nextIsFull = inCircle(plan.isFull);
+  let isFull = nextIsFull();
+  const stallMs = inCircle(plan.stallsMs);
   const isLate = inCircle(plan.lateOutcomes);
   const pauses = inCircle(plan.pauses);
   const clock = new ManualClock();
   ledger.watch({ clock, unsettled: () => [...held].map((one) => one.publishesBefore) });
+  const shortage = { isOver: () => !isFull, isEasedBy: () => plan.sharesQuota, report() {} };
+  const findShortage = () => (isFull ? shortage : undefined);
+  const room = new RoomWait(ledger, clock, new Holder());
   return {
     messages,
     stored,
     pause: () => (pauses() ? nextTurn() : undefined),
-    /** Settles nothing for so long that the broker sends the answers that it has held back. */
-    async stall(): Promise<void> {
-      for (let check = 0; check < 2; check++) {
-        await nextTurn();
-        clock.advance(ANSWER_HOLD_MS);
-        await nextTurn();
-      }
+    /** Does nothing for a while, during which the quota may fill or empty. */
+    async stall(ms = stallMs()): Promise<void> {
+      await nextTurn();
+      clock.advance(ms);
+      isFull = nextIsFull();
+      clock.advance(ROOM_WAIT_LIMITS.checkMs);
+      await nextTurn();
     },
     /** Delivers as many messages as the prefetch allows, and returns the first `count` that the client holds. */
     take(count: number): Message[] {
@@ -79,33 +92,35 @@ function connect(plan: Plan) {
       }
       return [...held].slice(0, count);
     },
-    async publish(content: string, isAlwaysLate = false): Promise<boolean> {
+    publish(content: string, isAlwaysLate = false): Promise<boolean> {
       const copy = ledger.record(true);
-      const isStored = !isRefused();
-      copy.identify(content, (text) => [text]);
-      if (isLate() || isAlwaysLate) await nextTurn();
-      if (isStored) stored.push(content);
-      if (isStored) copy.accept('stored');
-      else
-        await new Promise<void>((answer) =>
-          copy.whenAnswerable('storage-quota', () => {
-            copy.refuse({ cause: 'storage-quota', isAnswered: true });
-            answer();
-          }),
-        );
-      return isStored;
+      const outcome = Promise.withResolvers<boolean>();
+      const store = async (): Promise<void> => {
+        const isStored = !isFull;
+        isFull = nextIsFull();
+        if (isLate() || isAlwaysLate) await nextTurn();
+        if (isStored) stored.push(content);
+        if (isStored) copy.accept('stored');
+        else copy.refuse({ cause: 'storage-quota', isAnswered: true });
+        outcome.resolve(isStored);
+      };
+      if (room.mustWait(findShortage)) room.add({ bytes: 1, findShortage, run: () => void store() });
+      else void store();
+      return outcome.promise;
     },
     remove(message: Message, removal: Removal): void {
       const { publishesBefore } = message;
       held.delete(message);
-      if (ledger.tryRemoval(removal, publishesBefore)) message.fate = 'removed';
+      if (ledger.isClearAfter(publishesBefore)) message.fate = 'removed';
       else
-        ledger.checkRemoval(removal, publishesBefore, (keep) => (message.fate = keep ? 'kept' : 'removed'));
+        ledger.checkRemoval(removal, { channel: SOURCE, publishesBefore }, (mustKeep) => {
+          message.fate = mustKeep ? 'kept' : 'removed';
+        });
     },
     async close(): Promise<void> {
+      room.end();
       await nextTurn();
       await nextTurn();
-      ledger.endWaits();
     },
   };
 }
@@ -145,7 +160,7 @@ it('loses no copy of a relay that does not wait for answers, and settles each me
     parameters,
   ));
 
-it('loses no copy of a relay that does not wait for answers, however it mixes and repeats the copies of its messages', () =>
+it('loses no copy of a relay that does not wait for answers, however slowly it mixes and repeats the copies of its messages', () =>
   fc.assert(
     fc.property(plans, async (plan) => {
       const client = connect(plan);
@@ -160,7 +175,7 @@ it('loses no copy of a relay that does not wait for answers, however it mixes an
         const copy = unsent.get(message)!.shift();
         if (copy === undefined) client.remove(message, 'ack');
         else void client.publish(copy);
-        await client.pause();
+        await (plan.mixesCopies ? client.stall() : client.pause());
       }
       await expectNoLoss(client);
     }),
@@ -187,22 +202,22 @@ it('loses no copy of a slow relay that acknowledges a message or its predecessor
     parameters,
   ));
 
-it('removes every message of a relay that repeats the copies of one message at a time until they are stored', () =>
+it('forwards each message once for a relay that waits for its answers, one message at a time or all at once', () =>
   fc.assert(
-    fc.property(plans, async (plan) => {
-      const client = connect(plan);
-      const forward = async (copy: string): Promise<void> => {
-        while (!(await Promise.all([client.publish(copy), client.stall()]))[0]) await nextTurn();
-        await nextTurn();
-      };
-      for (let [message] = client.take(1); message !== undefined; [message] = client.take(1)) {
-        if (plan.mixesCopies) await Promise.all(message.copies.map(forward));
-        else for (const copy of message.copies) await forward(copy);
+    fc.property(plans, fc.boolean(), async (plan, isAtOnce) => {
+      const client = connect({ ...plan, sharesQuota: plan.sharesQuota && !isAtOnce });
+      const forward = async (message: Message): Promise<void> => {
+        for (const copy of message.copies) while (!(await client.publish(copy))) await nextTurn();
         client.remove(message, message.removal);
-        await client.pause();
+      };
+      const count = isAtOnce ? Infinity : 1;
+      for (let held = client.take(count); held.length > 0; held = client.take(count)) {
+        const forwarded = Promise.all(held.map(forward));
+        while ((await Promise.race([forwarded, nextTurn('waiting')])) === 'waiting') await client.stall(2000);
       }
       await client.close();
       expect(client.messages.filter(({ fate }) => fate !== 'removed')).toEqual([]);
+      expect(client.stored.toSorted()).toEqual(client.messages.flatMap(({ copies }) => copies).toSorted());
     }),
     parameters,
   ));

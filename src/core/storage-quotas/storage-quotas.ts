@@ -8,6 +8,12 @@ const CACHED_CHANNELS_MAX = 10_000;
 /** A holder's bytes by the name of the quota, as nodes send them to each other. */
 export type TallyReport = readonly [holder: string, bytes: readonly (readonly [string, number])[]];
 
+/** A quota that is used up, and the channel through which a send would reach it. */
+export interface FullQuota {
+  readonly quota: StorageQuota;
+  readonly channel: ChannelName;
+}
+
 interface Parts {
   /** The names under which a channel counts: its own, and those of the resources for which it keeps messages. */
   namesOf(channel: string): readonly string[];
@@ -33,6 +39,10 @@ export class StorageQuotas {
 
   full(): readonly StorageQuota[] {
     return this.all.filter(isFull);
+  }
+
+  hasFull(): boolean {
+    return this.all.some(isFull);
   }
 
   /** The quotas whose patterns cover this real name. */
@@ -66,35 +76,57 @@ export class StorageQuotas {
 
   /** The error for a send that would reach these channels, if one has a full quota. */
   refusalOf(targets: readonly { readonly channel: ChannelName }[]): BrokerError | undefined {
-    if (!this.all.some(isFull)) return undefined;
-    return this.refusalAmong(
-      targets.map(({ channel }) => channel),
-      (channel) => this.reachedBy(channel),
-    );
+    return this.refusalFor(this.fullOf(targets));
   }
 
-  /**
-   * The error for the first of these channels whose quota is full, if any. The error's kind is `unavailable`, so that code
-   * which moves confirmed messages keeps them and tries again. Only the log names the channel, which may be another team's.
-   */
   refusalAmong(
     channels: readonly ChannelName[],
     quotasOf: (channel: ChannelName) => readonly StorageQuota[],
     uncountedBytes = 0,
   ): BrokerError | undefined {
+    return this.refusalFor(this.fullAmong(channels, quotasOf, uncountedBytes));
+  }
+
+  /** Like `refusalOf`, but it only looks, so nothing is counted or logged. */
+  fullOf(targets: readonly { readonly channel: ChannelName }[]): FullQuota | undefined {
+    if (!this.hasFull()) return undefined;
+    return this.fullAmong(
+      targets.map(({ channel }) => channel),
+      (channel) => this.reachedBy(channel),
+    );
+  }
+
+  /** The first of these channels whose quota is full, if any. */
+  fullAmong(
+    channels: readonly ChannelName[],
+    quotasOf: (channel: ChannelName) => readonly StorageQuota[],
+    uncountedBytes = 0,
+  ): FullQuota | undefined {
     for (const channel of channels) {
       const quota = quotasOf(channel).find(
         ({ usedBytes, bytesMax }) => usedBytes + uncountedBytes >= bytesMax,
       );
-      if (quota === undefined) continue;
-      this.#parts.onRefusal(quota.name, channel);
-      return new BrokerError(
-        'unavailable',
-        `The storage quota '${quota.name}' of ${quota.bytesMax} bytes is used up. Consume or purge its channels, or raise it in QUOTAS_STORAGE. The broker's log names the channel that this send would reach.`,
-        { errorCode: 'storage-quota' },
-      );
+      if (quota !== undefined) return { quota, channel };
     }
     return undefined;
+  }
+
+  noteRefusal({ quota, channel }: FullQuota): void {
+    this.#parts.onRefusal(quota.name, channel);
+  }
+
+  /**
+   * The error's kind is `unavailable`, so that code which moves confirmed messages keeps them and tries again. Only the log names the
+   * channel, which may be another team's.
+   */
+  refusalFor(full: FullQuota | undefined): BrokerError | undefined {
+    if (full === undefined) return undefined;
+    this.noteRefusal(full);
+    return new BrokerError(
+      'unavailable',
+      `The storage quota '${full.quota.name}' of ${full.quota.bytesMax} bytes is used up. Consume or purge its channels, or raise it in QUOTAS_STORAGE. The broker's log names the channel that this send would reach.`,
+      { errorCode: 'storage-quota' },
+    );
   }
 
   /** Like `refusalOf`, for copies that the broker makes of what it has accepted. A quota refuses them only from twice its limit. */

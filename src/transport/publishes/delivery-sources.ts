@@ -17,9 +17,4 @@ export class DeliverySources extends Set<DeliverySource> {
   unsettled(): readonly number[] {
     return [...this].flatMap((source) => source.unsettled());
   }
-
-  /** The number of publishes before the oldest unsettled delivery. Infinity if there is none. */
-  oldest(): number {
-    return this.unsettled().reduce((a, b) => Math.min(a, b), Infinity);
-  }
 }

@@ -13,8 +13,8 @@ interface Held {
 }
 
 /**
- * Finds out whether a client waits for the answer to a refused copy, by holding that answer back. A client that waits still has the original,
- * and may send the copy again or acknowledge the original afterwards. One that settles all its earlier messages meanwhile has acknowledged
+ * Finds out whether a client waits for the answer to a copy that can never be stored, by holding that answer back. A client that waits still has the original,
+ * and must be able to acknowledge it afterwards. One that settles all its earlier messages meanwhile has acknowledged
  * the original without knowing of the refusal, so the broker must keep them.
  */
 export class HeldAnswers {

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { ManualClock } from '../../base/clock.ts';
+import { channelName } from '../../core/channel-name.ts';
 import { ANSWER_HOLD_MS } from './held-answers.ts';
 import { PublishLedger, type Refusal, type Removal } from './publish-ledger.ts';
 
@@ -9,7 +10,11 @@ const QUOTA: Refusal = { cause: 'storage-quota', isAnswered: true };
 /** `mustKeep` is undefined while the removal waits. */
 function check(ledger: PublishLedger, publishesBefore: number, removal: Removal = 'ack') {
   const result: { mustKeep?: boolean } = {};
-  ledger.checkRemoval(removal, publishesBefore, (mustKeep) => (result.mustKeep = mustKeep));
+  ledger.checkRemoval(
+    removal,
+    { channel: channelName('source'), publishesBefore },
+    (mustKeep) => (result.mustKeep = mustKeep),
+  );
   return result;
 }
 

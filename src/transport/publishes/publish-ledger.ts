@@ -2,11 +2,10 @@
  * The rule for relays, which every protocol that has it shares: an acknowledgement waits for the outcomes of its client's earlier publishes,
  * and does not remove its message if one that may have been the message's copy was refused (ADR-0100).
  */
+import type { ChannelName } from '../../core/channel-name.ts';
 import { DeliverySources, type DeliverySource } from './delivery-sources.ts';
-import { fingerprintOf, type PublishContent } from './fingerprint.ts';
 import { HeldAnswers } from './held-answers.ts';
-import { holdsAnswer, isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
-import { RetriedPublishes } from './retried-publishes.ts';
+import { isBrokersDoing, REFUSAL_CAUSES, type RefusalCause } from './refusal-causes.ts';
 
 /**
  * The outcomes that let an original go.
@@ -27,24 +26,35 @@ interface Group {
   open: number;
   /** The number of the last publish up to its end that was refused while a removal waited behind it, or 0. */
   lastRefused: number;
-  /** The same for a publish whose retry is awaited. It concerns only rejections, because `RetriedPublishes` checks the acknowledgements. */
-  lastRetried: number;
   /** The removals that wait for this group and the earlier ones. */
-  readonly waiters: ((lastRefused: number, lastRetried: number) => void)[];
+  readonly waiters: Waiter[];
 }
 
-type OnRefused = (group: Group, number: number, refusal: Refusal, publish: RecordedPublish) => void;
+interface Waiter {
+  /** The queue of its message. */
+  readonly queue: ChannelName;
+  wake: (lastRefused: number) => void;
+}
+
+/** A message that its client wants to remove. */
+export interface Original {
+  readonly channel: ChannelName;
+  /** The ledger's `count` at its delivery. */
+  readonly publishesBefore: number;
+}
+
+/** `mustKeep` is what `HeldAnswers` has found out, if the answer has waited there. */
+type OnOutcome = (
+  group: Group,
+  number: number,
+  refusal: Refusal | undefined,
+  mustKeep: boolean | undefined,
+) => void;
 
 /** What a publish needs from its ledger. */
 interface LedgerParts {
-  readonly onAccepted: (group: Group, number: number, how: Acceptance, publish: RecordedPublish) => void;
-  readonly onRefused: OnRefused;
-  readonly holdAnswer: (
-    group: Group,
-    number: number,
-    cause: RefusalCause,
-    release: (mustKeep: boolean) => void,
-  ) => void;
+  readonly onOutcome: OnOutcome;
+  readonly holdAnswer: (group: Group, number: number, release: (mustKeep: boolean) => void) => void;
 }
 
 export interface Refusal {
@@ -67,10 +77,6 @@ export class RecordedPublish {
   /** Undefined once it has its outcome. */
   #ledger: LedgerParts | undefined;
   #mustKeep: boolean | undefined;
-  /** Its fingerprint takes its place once that is known. */
-  #message: unknown;
-  #fingerprint: string | undefined;
-  #contentOf: ((message: never) => PublishContent) | undefined;
 
   constructor(number: number, group: Group, expectsAnswer: boolean, ledger: LedgerParts) {
     this.expectsAnswer = expectsAnswer;
@@ -79,33 +85,12 @@ export class RecordedPublish {
     this.#ledger = ledger;
   }
 
-  /** What `HeldAnswers` has found out, if the answer has waited there. */
-  get mustKeep(): boolean | undefined {
-    return this.#mustKeep;
-  }
-
-  get isIdentified(): boolean {
-    return this.#contentOf !== undefined;
-  }
-
-  /** Lets the ledger recognize a retry of this publish. Without this call, its refusal keeps the originals for good. */
-  identify<Message>(message: Message, contentOf: (message: Message) => PublishContent): void {
-    this.#message = message;
-    this.#contentOf = contentOf;
-  }
-
-  fingerprint(): string {
-    this.#fingerprint ??= fingerprintOf(this.#contentOf?.(this.#message as never) ?? []);
-    this.#message = undefined;
-    return this.#fingerprint;
-  }
-
-  accept(how: Acceptance): void {
-    this.#end()?.onAccepted(this.#group, this.#number, how, this);
+  accept(_how: Acceptance): void {
+    this.#end(undefined);
   }
 
   refuse(refusal: Refusal): void {
-    this.#end()?.onRefused(this.#group, this.#number, refusal, this);
+    this.#end(refusal);
   }
 
   /**
@@ -113,22 +98,20 @@ export class RecordedPublish {
    * Without this call, no acknowledgement is trusted, so the original is kept.
    */
   whenAnswerable(cause: RefusalCause, answer: () => void): void {
-    if (this.#ledger === undefined || !holdsAnswer(cause)) {
+    if (this.#ledger === undefined || REFUSAL_CAUSES[cause] !== 'keeps-until-answered') {
       answer();
       return;
     }
-    this.#ledger.holdAnswer(this.#group, this.#number, cause, (mustKeep) => {
+    this.#ledger.holdAnswer(this.#group, this.#number, (mustKeep) => {
       this.#mustKeep = mustKeep;
       answer();
     });
-    // Nothing accounts for the body of a publish whose answer waits.
-    if (this.#mustKeep === undefined) this.fingerprint();
   }
 
-  #end(): LedgerParts | undefined {
+  #end(refusal: Refusal | undefined): void {
     const ledger = this.#ledger;
     this.#ledger = undefined;
-    return ledger;
+    ledger?.onOutcome(this.#group, this.#number, refusal, this.#mustKeep);
   }
 }
 
@@ -138,7 +121,6 @@ export class PublishLedger {
   count = 0;
   readonly #sources = new DeliverySources();
   readonly #heldAnswers = new HeldAnswers(this.#sources);
-  readonly #retries = new RetriedPublishes(this.#sources);
   readonly #groups: Group[] = [];
   /** The number of the last publish whose refusal also keeps the originals that are acknowledged later. */
   #lastRefused = 0;
@@ -161,17 +143,25 @@ export class PublishLedger {
     };
   }
 
-  /** For a connection that is about to close: no answer and no acknowledgement waits for what its client does next. */
+  /** For a connection that is about to close: no answer waits for what its client does next. */
   endWaits(): void {
     this.#heldAnswers.releaseAll();
-    this.#retries.endWaits();
+  }
+
+  /** Whether a refusal could requeue a message now. */
+  hasOriginals(): boolean {
+    return this.#groups.some(({ waiters }) => waiters.length > 0) || this.#sources.unsettled().length > 0;
+  }
+
+  queuesOfWaitingRemovals(): ChannelName[] {
+    return [...new Set(this.#groups.flatMap(({ waiters }) => waiters.map(({ queue }) => queue)))];
   }
 
   /** Call it when a publish arrives, before anything can throw or refuse. */
   record(expectsAnswer: boolean): RecordedPublish {
     let group = this.#groups.at(-1);
     if (group === undefined || group.waiters.length > 0) {
-      group = { open: 0, lastRefused: 0, lastRetried: 0, waiters: [] };
+      group = { open: 0, lastRefused: 0, waiters: [] };
       this.#groups.push(group);
     }
     group.open++;
@@ -195,38 +185,25 @@ export class PublishLedger {
     }
   }
 
-  /** Takes the place of `checkRemoval` if it returns true, because the removal may take effect at once. It saves the callback for most. */
-  tryRemoval(removal: Removal, publishesBefore: number): boolean {
-    const isClear =
-      this.#groups.length === 0 &&
-      Math.max(this.#lastRefused, this.#retries.suspectsBefore) <= publishesBefore;
-    if (!isClear) return false;
-    this.#retries.evidence.onRemoval(this.count);
-    if (removal === 'ack') this.#retries.onAcknowledged();
-    return true;
+  /** True if `checkRemoval` would allow any removal at once. It saves the callback for most acknowledgements. */
+  isClearAfter(publishesBefore: number): boolean {
+    return this.#groups.length === 0 && this.#lastRefused <= publishesBefore;
   }
 
   /**
-   * Calls `decide` when all publishes so far have their outcomes, which may be at once, and no retry of one is awaited. `publishesBefore` is the `count` at the
-   * message's delivery. If `mustKeep` is true, the caller requeues the message. A rejection that follows the answer to a refused publish
-   * takes effect, because that is how a client gives up on a message.
+   * Calls `decide` as soon as all publishes so far have their outcomes, which may be at once. If `mustKeep` is true, the caller requeues the
+   * message. A rejection that follows the answer to a refused publish takes effect, because that is how a client gives up on a message.
    */
-  checkRemoval(removal: Removal, publishesBefore: number, decide: (mustKeep: boolean) => void): void {
+  checkRemoval(
+    removal: Removal,
+    { channel, publishesBefore }: Original,
+    decide: (mustKeep: boolean) => void,
+  ): void {
     const known = removal === 'ack' ? this.#lastRefused : this.#lastUnanswered;
-    const isFirst = this.#retries.evidence.onRemoval(this.count);
-    const place = { publishesBefore, publishesBeforeAck: this.count, isFirst };
-    const check = (lastRefused: number, lastRetried: number): void => {
-      if (Math.max(known, lastRefused) > publishesBefore) decide(true);
-      else if (removal === 'reject') decide(lastRetried > publishesBefore || this.#retries.isInDoubt(place));
-      else if (this.#retries.suspectsBefore > publishesBefore) this.#retries.check({ ...place, decide });
-      else {
-        this.#retries.onAcknowledged();
-        decide(false);
-      }
-    };
+    const wake = (lastRefused: number): void => decide(Math.max(known, lastRefused) > publishesBefore);
     const group = this.#groups.at(-1);
-    if (group === undefined) check(0, 0);
-    else group.waiters.push(check);
+    if (group === undefined) wake(0);
+    else group.waiters.push({ queue: channel, wake });
   }
 
   /** Notes a refusal that has no outcome yet, or that of a commit. Call it before the refusal closes anything. */
@@ -246,22 +223,13 @@ export class PublishLedger {
     if (isBrokersDoing(cause)) this.#lastRefusedByBroker = Math.max(this.#lastRefusedByBroker, number);
   }
 
-  readonly #onRefused: OnRefused = (group, number, refusal, publish) => {
-    const { mustKeep } = publish;
-    this.#noteRefusal(refusal.cause, number);
-    const effect = refusal.isAnswered ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
-    if (effect === 'left-to-client') this.#close(group, 0);
+  readonly #onOutcome: OnOutcome = (group, number, refusal, mustKeep) => {
+    if (refusal !== undefined) this.#noteRefusal(refusal.cause, number);
+    const effect = refusal?.isAnswered === true ? REFUSAL_CAUSES[refusal.cause] : 'keeps';
+    if (refusal === undefined || effect === 'left-to-client') this.#close(group, 0);
     else if (effect === 'keeps-until-answered' && mustKeep !== undefined)
       this.#close(group, mustKeep ? number : 0);
-    else if (
-      effect === 'keeps-until-retried' &&
-      mustKeep === false &&
-      publish.isIdentified &&
-      this.#retries.onRefused(number, this.count, () => publish.fingerprint())
-    ) {
-      if (group.waiters.length > 0) group.lastRetried = Math.max(group.lastRetried, number);
-      this.#close(group, 0);
-    } else {
+    else {
       this.#lastRefused = Math.max(this.#lastRefused, number);
       if (!refusal.isAnswered) this.#lastUnanswered = Math.max(this.#lastUnanswered, number);
       this.#close(group, number);
@@ -269,20 +237,9 @@ export class PublishLedger {
   };
 
   readonly #parts: LedgerParts = {
-    onAccepted: (group, number, how, publish) => {
-      const retries = this.#retries;
-      if (how === 'stored' || how === 'unroutable')
-        retries.onAccepted(
-          number,
-          retries.awaitsRetry && publish.isIdentified ? publish.fingerprint() : undefined,
-        );
-      this.#close(group, 0);
-    },
-    onRefused: this.#onRefused,
-    holdAnswer: (group, number, cause, release) => {
-      this.#noteRefusal(cause, number);
-      // A relay that retries may acknowledge other messages right behind a copy. `RetriedPublishes` decides about those.
-      if (REFUSAL_CAUSES[cause] === 'keeps-until-answered') this.#keepWhatFollows(group, number);
+    onOutcome: this.#onOutcome,
+    holdAnswer: (group, number, release) => {
+      this.#keepWhatFollows(group, number);
       this.#heldAnswers.hold(number, release);
     },
   };
@@ -299,8 +256,10 @@ export class PublishLedger {
       }
       const at = this.#groups.indexOf(group);
       for (const { waiters } of at < 0 ? [] : this.#groups.slice(at))
-        for (const [i, wake] of waiters.entries())
-          waiters[i] = (last, retried) => wake(Math.max(last, refused), retried);
+        for (const waiter of waiters) {
+          const { wake } = waiter;
+          waiter.wake = (last) => wake(Math.max(last, refused));
+        }
     });
   }
 
@@ -310,13 +269,11 @@ export class PublishLedger {
     group.open--;
     for (let first = this.#groups[0]; first?.open === 0; first = this.#groups[0]) {
       this.#groups.shift();
-      const { lastRefused, lastRetried, waiters } = first;
+      const { lastRefused, waiters } = first;
       const next = this.#groups[0];
-      if (next !== undefined && next.waiters.length > 0) {
+      if (next !== undefined && next.waiters.length > 0)
         next.lastRefused = Math.max(next.lastRefused, lastRefused);
-        next.lastRetried = Math.max(next.lastRetried, lastRetried);
-      }
-      for (const wake of waiters) wake(lastRefused, lastRetried);
+      for (const { wake } of waiters) wake(lastRefused);
     }
   }
 }

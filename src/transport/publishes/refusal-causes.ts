@@ -5,17 +5,16 @@ import { InjectedFault } from '../../core/ports/faults.ts';
 /**
  * What a refusal means if the client gets an answer for that one publish. A refusal without such an answer always keeps the original.
  *
- * - `keeps`: the broker or the link has failed, or is about to end.
- * - `keeps-until-retried`: the broker is the cause. The original is kept unless its client waits for the answer, and a later attempt is stored.
+ * - `keeps`: the broker is the cause, and a later attempt can succeed. The original is kept even if its acknowledgement follows the answer.
  * - `keeps-until-answered`: every attempt would fail. A client that has the answer must be able to acknowledge the message and go on.
  * - `left-to-client`: correct programs meet it in normal operation, and keeping originals would repeat many of their messages.
  */
-type WhenAnswered = 'keeps' | 'keeps-until-retried' | 'keeps-until-answered' | 'left-to-client';
+type WhenAnswered = 'keeps' | 'keeps-until-answered' | 'left-to-client';
 
 export const REFUSAL_CAUSES = {
-  'storage-quota': 'keeps-until-retried',
+  'storage-quota': 'keeps',
   /** A resource alarm, a failed write, or a partition without a leader. */
-  unavailable: 'keeps-until-retried',
+  unavailable: 'keeps',
   stopping: 'keeps',
   'internal-error': 'keeps',
   /** Its link or session had ended, or ended before the publish was taken. */
@@ -32,14 +31,7 @@ export type RefusalCause = keyof typeof REFUSAL_CAUSES;
 
 /** Whether the broker has refused for a reason of its own. The end of a link is only the consequence of something else. */
 export function isBrokersDoing(cause: RefusalCause): boolean {
-  const effect = REFUSAL_CAUSES[cause];
-  return effect === 'keeps-until-retried' || (effect === 'keeps' && cause !== 'link-ended');
-}
-
-/** Whether the original's fate depends on whether its client waits for the answer. `HeldAnswers` finds that out. */
-export function holdsAnswer(cause: RefusalCause): boolean {
-  const effect = REFUSAL_CAUSES[cause];
-  return effect === 'keeps-until-retried' || effect === 'keeps-until-answered';
+  return REFUSAL_CAUSES[cause] === 'keeps' && cause !== 'link-ended';
 }
 
 const CAUSE_OF_KIND: Readonly<Record<ErrorKind, RefusalCause>> = {

@@ -15,11 +15,8 @@ import { pollThreadsOf } from '../../../src/transport/net/threads/thread-socket.
 import { watchThreadSockets } from '../../support/broker/thread-sockets.ts';
 import { ANSWER_HOLD_MS } from '../../../src/transport/publishes/held-answers.ts';
 import { RecordedPublish } from '../../../src/transport/publishes/publish-ledger.ts';
-import {
-  holdsAnswer,
-  isBrokersDoing,
-  REFUSAL_CAUSES,
-} from '../../../src/transport/publishes/refusal-causes.ts';
+import { isBrokersDoing, REFUSAL_CAUSES } from '../../../src/transport/publishes/refusal-causes.ts';
+import { ROOM_WAIT_LIMITS } from '../../../src/transport/publishes/room-wait.ts';
 import { amqp } from '../../support/uniform-clients/amqp.ts';
 import type { Endpoint } from '../../support/uniform-clients/client.ts';
 import { MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
@@ -162,14 +159,18 @@ function fateOf({ broker }: RunningBroker, run: Run): Fate {
   return ready + inFlight > 0 ? 'kept' : 'forwarded';
 }
 
-/** A refusal that has an `end` needs real time to pass. */
-const isAnswerHeld = ({ causes, end }: Refusal): boolean => end === undefined && causes.some(holdsAnswer);
+/** How long the broker holds back the answer to a refusal. One that has an `end` needs real time to pass. */
+function holdMsOf({ causes, end }: Refusal): number {
+  if (end !== undefined) return 0;
+  if (causes.includes('storage-quota')) return ROOM_WAIT_LIMITS.firstMs;
+  return causes.some((cause) => REFUSAL_CAUSES[cause] === 'keeps-until-answered') ? ANSWER_HOLD_MS : 0;
+}
 
 async function tryRefusal(refusal: Refusal, timing: Timing): Promise<void> {
   const journal = new MemoryJournal();
   const threadSockets = watchThreadSockets();
-  const clock = isAnswerHeld(refusal) ? new ManualClock(Date.now()) : undefined;
-  const endHold = (): void => clock?.advance(ANSWER_HOLD_MS);
+  const clock = holdMsOf(refusal) > 0 ? new ManualClock(Date.now()) : undefined;
+  const endHold = (): void => clock?.advance(holdMsOf(refusal));
   const { server, revokeWriteRight } = await start(journal, refusal.config, clock);
   const admin = await amqp.connect(endpointOf(server, 'admin'));
   const mqtt = await MqttConnection.open(endpointOf(server, 'admin'), {});
@@ -229,6 +230,6 @@ describe.each(REFUSALS)('$name', (refusal) => {
   if (refusal.end === undefined)
     it('meets a relay that acknowledges after a round trip', () => tryRefusal(refusal, 'after a round trip'));
 
-  if (isAnswerHeld(refusal))
+  if (holdMsOf(refusal) > 0)
     it('meets a relay that acknowledges after the answer', () => tryRefusal(refusal, 'after the answer'));
 });

@@ -33,6 +33,8 @@ export interface RelayClient {
   publishAndWait?(body: Buffer): Promise<boolean>;
   /** Resolves when the broker has read all that was written before. */
   roundTrip(): Promise<unknown>;
+  /** A command that the broker runs only when the earlier publishes have their outcomes. */
+  askInOrder?(): Promise<unknown>;
 }
 
 export interface Relay {
@@ -77,7 +79,8 @@ async function openAmqp(
       new Promise((done) =>
         client.publisher.publish('', target, body, { persistent: true }, (error) => done(error === null)),
       ),
-    roundTrip: () => channel.checkQueue(source),
+    roundTrip: () => (mode === 'confirms' ? channel.prefetch(PREFETCH) : channel.checkQueue(source)),
+    askInOrder: () => channel.checkQueue(source),
   };
 }
 

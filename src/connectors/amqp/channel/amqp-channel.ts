@@ -22,6 +22,7 @@ import type { Transaction } from './transaction.ts';
 import { countsOf, MessageCounts } from '../model/message-counts.ts';
 import type { Content } from '../wire/frame-writer.ts';
 import { queueLock } from '../topology/lock-names.ts';
+import type { RoomWait } from '../../../transport/publishes/room-wait.ts';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 import { requeue } from '../../../core/lease-ends.ts';
 
@@ -52,6 +53,8 @@ export class AmqpChannel implements AckedChannel {
   prefetch = 0;
   readonly publishes = new PendingPublishes();
   readonly ledger: PublishLedger;
+  /** Made by the first publish that may have to wait. */
+  roomWait: RoomWait | undefined;
   closed = false;
   /** Set while a commit runs. A loss of deliveries closes the channel after it, so that the client learns its outcome. */
   runningCommit: { loss?: ReplyError } | undefined;
@@ -85,9 +88,10 @@ export class AmqpChannel implements AckedChannel {
 
   /**
    * Resolves when the outcome of every publish so far is known, and the acknowledgements behind them have gone to the broker.
-   * Undefined when there is nothing to wait for.
+   * Undefined when there is nothing to wait for. It ends a wait for room, because the caller may be what makes that room.
    */
   publishesDone(): Promise<void> | undefined {
+    this.roomWait?.end();
     return this.publishes.done()?.then(() => this.host.flushSettlements());
   }
 
@@ -341,6 +345,7 @@ export class AmqpChannel implements AckedChannel {
    * consumers' queues.
    */
   end(): readonly Queue[] {
+    this.roomWait?.end();
     this.closed = true;
     this.host.reports?.sendSoon();
     this.acknowledgements.stop();

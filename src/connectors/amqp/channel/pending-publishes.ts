@@ -49,6 +49,15 @@ export class PendingPublishes {
       .finally(() => this.end(group));
   }
 
+  /** Like `later`, for a publish that must run in the same tick as the check that ends its wait. Call the result once. */
+  defer(): (publish: () => void) => void {
+    const group = this.begin();
+    return (publish) => {
+      this.#within(group, publish);
+      this.end(group);
+    };
+  }
+
   /** Resolves when every publish so far has its outcome. Undefined if there is nothing to wait for. */
   done(): Promise<void> | undefined {
     const last = this.#groups.at(-1);

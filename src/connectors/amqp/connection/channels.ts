@@ -9,7 +9,8 @@ import { replyErrorOf, unansweredRefusalOf } from '../errors.ts';
 import type { OversizeContent, PublishMethod } from '../wire/command-reader.ts';
 import { type Method, type MethodName, shapeOf } from '../wire/methods.ts';
 import { ReplyError } from '../wire/reply.ts';
-import type { Publisher } from '../publishing/publisher.ts';
+import type { IncomingPublish, Publisher } from '../publishing/publisher.ts';
+import { mayWaitForRoom, waitsForRoom } from '../publishing/wait-for-room.ts';
 import { reportRefusedPublish, type RefusalHost } from '../tracing/refused-publishes.ts';
 import { describeTooLarge } from '../publishing/too-large.ts';
 import { awaitCleanUp } from '../channel/remote-queue.ts';
@@ -276,7 +277,7 @@ export class Channels {
     recorded: RecordedPublish,
     command: Exclude<Command, { kind: 'method' }>,
   ): Promise<void> | undefined {
-    const { publisher, replies, vhost, strict, config } = this.#host;
+    const { replies, vhost, strict, config } = this.#host;
     if (command.kind === 'oversize') {
       throw new ReplyError(406, describeTooLarge(strict, command.size, config.maxMessageSize), {
         setting: 'CONNECTORS_AMQP_MAX_MESSAGE_SIZE',
@@ -285,8 +286,27 @@ export class Channels {
     // A mandatory reply is returned if its requester is gone, which only the requester's node knows.
     const { mandatory, routingKey } = command.publish.args;
     const asking = mandatory ? replies.verify(vhost, routingKey) : undefined;
-    if (asking === undefined) publisher.publish(channel, recorded, command);
-    return asking?.then(() => publisher.publish(channel, recorded, command));
+    if (asking === undefined) this.#publishOrWait(channel, recorded, command);
+    return asking?.then(() => this.#publishOrWait(channel, recorded, command));
+  }
+
+  #publishOrWait(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): void {
+    if (!mayWaitForRoom(channel) || !this.#waitsForRoom(channel, recorded, message))
+      this.#host.publisher.publish(channel, recorded, message);
+  }
+
+  #waitsForRoom(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): boolean {
+    const { publisher } = this.#host;
+    return waitsForRoom(publisher, { channel, recorded, message }, (kept) => {
+      try {
+        publisher.publish(channel, recorded, kept);
+      } catch (caught) {
+        recorded.refuse(unansweredRefusalOf(caught));
+        this.#report({ kind: 'publish', ...kept }, caught);
+        const open = this.#open.get(channel.number);
+        if (open?.channel === channel) this.#refuse(open, caught, 'basic.publish');
+      }
+    });
   }
 
   #runMethod(open: OpenChannel, method: Method): Promise<void> | undefined {

@@ -144,7 +144,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   }
 
   remove(token: DeliveredToken, how: Removal, ledger: PublishLedger): void {
-    if (ledger.tryRemoval(how, token.publishesBefore)) this.#settlements.add(token, how);
+    if (ledger.isClearAfter(token.publishesBefore)) this.#settlements.add(token, how);
     else this.#removeBehindPublishes(token, how, ledger);
   }
 
@@ -167,7 +167,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
       remove();
       return;
     }
-    ledger.checkRemoval(how, token.publishesBefore, (mustKeep) => {
+    ledger.checkRemoval(how, token, (mustKeep) => {
       if (!mustKeep) {
         remove();
         return;

@@ -23,7 +23,7 @@ import { PublishRouter } from './router.ts';
 import type { Grants } from '../../../core/access/grants.ts';
 import { checkLargeMessage, checkUserId } from '../channel/checks.ts';
 import { Batches, type BatchesHost } from './batches.ts';
-import { quotaRefusalOf, refuseForQuota } from './quota-refusal.ts';
+import { fullQuotaOf, refuseForQuota, shortageOf } from './quota-refusal.ts';
 import type { Clock } from '../../../base/clock.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Vhost } from '../topology/vhost.ts';
@@ -31,7 +31,7 @@ import type { Commit, HeldPublish } from '../channel/transaction.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import type { Delays } from '../channel/host.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
-import type { PublishContent } from '../../../transport/publishes/fingerprint.ts';
+import type { Shortage } from '../../../transport/publishes/shortages.ts';
 import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {
@@ -77,10 +77,6 @@ function isWide(queues: readonly Queue[], copyBytes: number): boolean {
   return queues.length > AMQP_LIMITS.widePublish || queues.length * copyBytes > bytesMax;
 }
 
-function contentOf({ publish, properties, body }: IncomingPublish): PublishContent {
-  return [publish.route, properties, body];
-}
-
 function wireContent({ publish, read, body }: Published): Content {
   return { route: publish.route, properties: read.bytes, body };
 }
@@ -122,10 +118,14 @@ export class Publisher {
     else if (next === 'in-transaction') recorded.accept(next);
   }
 
+  /** The storage quota for which `publish` would refuse this message now. */
+  shortageOf(message: IncomingPublish): Shortage | undefined {
+    return shortageOf(this.#host, this.router, message);
+  }
+
   /** Checks and routes a publish. The result is its outcome, or what `Batches` gives an outcome. */
   protected take(channel: AmqpChannel, recorded: RecordedPublish, message: IncomingPublish): Taken {
     const { publish, properties, body } = message;
-    recorded.identify(message, contentOf);
     const read = this.#forReply(channel, this.router.read(properties));
     if (read.userId !== undefined) checkUserId(channel.host, publish, read.userId);
     if (body.length > RABBITMQ_4_DEFAULTS.maxMessageSize)
@@ -133,7 +133,9 @@ export class Publisher {
     const routed = this.router.route(publish, read);
     const delayMs = read.policy?.delayMs ?? 0;
     const queues = delayMs === 0 ? routed : (this.router.delayQueue(publish, read, routed) ?? routed);
-    const refusal = quotaRefusalOf(this.#host, publish, queues, routed);
+    const refusal = this.#host.clients.storageQuotas?.refusalFor(
+      fullQuotaOf(this.#host, publish, queues, routed),
+    );
     if (refusal !== undefined)
       return refuseForQuota(
         this.#host,

@@ -1,4 +1,5 @@
 import type { BrokerError } from '../../../core/errors.ts';
+import type { FullQuota } from '../../../core/storage-quotas/storage-quotas.ts';
 import { channelOf } from '../mapping/queue-channel.ts';
 import type { Queue } from '../model/types.ts';
 import type { PublishMethod } from '../wire/command-reader.ts';
@@ -7,37 +8,56 @@ import { reportRefusedPublish } from '../tracing/refused-publishes.ts';
 import { ReplyError } from '../wire/reply.ts';
 import type { BatchesHost } from './batches.ts';
 import type { Published } from '../tracing/publish-events.ts';
+import type { PublishRouter } from './router.ts';
+import { quotaShortage, type Shortage } from '../../../transport/publishes/shortages.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 
 /**
- * The error for a client's publish that would reach a full storage quota. The core checks those of a shovel, which then waits. `queues` is
+ * The full storage quota that a client's publish would reach. The core checks those of a shovel, which then waits. `queues` is
  * `routed`, or the delay queue in which the publish waits first.
  */
-export function quotaRefusalOf(
+export function fullQuotaOf(
   host: BatchesHost,
   { args }: PublishMethod,
   queues: readonly Queue[],
   routed: readonly Queue[],
-): BrokerError | undefined {
+): FullQuota | undefined {
   const quotas = host.clients.storageQuotas;
   if (quotas === undefined || host.isMoving !== undefined) return undefined;
   const { broker, topology, vhost } = host;
-  const refusal = quotas.refusalOf(queues);
-  if (refusal !== undefined) return refusal;
+  const full = quotas.fullOf(queues);
+  if (full !== undefined) return full;
   if (queues !== routed) {
     // When the delay ends, nobody can be refused any more.
-    const later = quotas.refusalOf(routed);
+    const later = quotas.fullOf(routed);
     if (later !== undefined) return later;
     // All exchanges of the virtual host share that queue, so a quota for some of them does not count it.
     const { channel } = queues[0] as Queue;
     const ofExchange = quotas.covering(channelOf(topology.mapping, vhost.name, args.exchange));
     const uncounted = ofExchange.filter((quota) => !quotas.counting(channel).includes(quota));
-    return quotas.refusalAmong([channel], () => uncounted, broker.queueStats(channel)?.bytes);
+    return quotas.fullAmong([channel], () => uncounted, broker.queueStats(channel)?.bytes);
   }
   const { bridgeQueue } = vhost;
-  if (bridgeQueue === undefined || !queues.includes(bridgeQueue.queue) || quotas.full().length === 0)
+  if (bridgeQueue === undefined || !queues.includes(bridgeQueue.queue) || !quotas.hasFull()) return undefined;
+  return quotas.fullOf(bridgeQueue.queuesBehind(args.routingKey).map((channel) => ({ channel })));
+}
+
+export function shortageOf(
+  host: BatchesHost,
+  router: PublishRouter,
+  { publish, properties }: { readonly publish: PublishMethod; readonly properties: Buffer },
+): Shortage | undefined {
+  const quotas = host.clients.storageQuotas;
+  if (quotas?.hasFull() !== true) return undefined;
+  try {
+    const read = router.read(properties);
+    const routed = router.route(publish, read);
+    const waitsIn = (read.policy?.delayMs ?? 0) === 0 ? undefined : router.delayQueue(publish, read, routed);
+    return quotaShortage(quotas, fullQuotaOf(host, publish, waitsIn ?? routed, routed));
+  } catch {
+    // The publish itself meets the same error, and reports it.
     return undefined;
-  return quotas.refusalOf(bridgeQueue.queuesBehind(args.routingKey).map((channel) => ({ channel })));
+  }
 }
 
 /**
@@ -56,18 +76,8 @@ export function refuseForQuota(
   const content = { route: publish.route, properties: read.bytes, body };
   reportRefusedPublish(host, { ...content, route: publish.args }, refusal);
   if (publish.args.mandatory) channel.host.writer.return(channel.number, 406, refusal.message, content);
+  recorded.refuse({ cause: 'storage-quota', isAnswered: true });
+  confirms.resolve(confirms.take(), false);
   host.flushSoon();
-  nack(channel, recorded, confirms.take());
   return 'refused';
-}
-
-/** It is a function of its own so that an answer which has to wait does not keep the body alive. */
-function nack(channel: AmqpChannel, recorded: RecordedPublish, number: number): void {
-  recorded.whenAnswerable('storage-quota', () => {
-    recorded.refuse({ cause: 'storage-quota', isAnswered: true });
-    if (channel.closed) return;
-    channel.confirms?.resolve(number, false);
-    channel.confirms?.flush();
-    channel.host.flushSoon();
-  });
 }

@@ -124,6 +124,7 @@ export class Connection implements Session, PeerConnection {
     this.#state = 'closed';
     if (error !== undefined && !dropsConnection(error)) this.#sayWhy(error);
     this.output.close();
+    this.peer?.roomWait?.end();
     this.#timer?.cancel();
     this.#claim?.release();
     const { socket } = this.context;
@@ -138,6 +139,7 @@ export class Connection implements Session, PeerConnection {
   end(error: unknown): void {
     if (this.#state === 'ending' || this.isClosed) return;
     this.#state = 'ending';
+    this.peer?.roomWait?.end();
     this.replies.finish(this.replies.begin(0), () => this.fail(error));
   }
 

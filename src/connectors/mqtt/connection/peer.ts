@@ -11,6 +11,7 @@ import { encodeAcknowledgement, encodePublish, type OutgoingPublish } from '../w
 import type { Acknowledgement, Connect, Publish } from '../wire/packets.ts';
 import { MqttError, protocolError, REASON } from '../wire/reasons.ts';
 import type { PeerConnection } from './peer-connection.ts';
+import type { RoomWait } from '../../../transport/publishes/room-wait.ts';
 import { PublishLedger } from '../../../transport/publishes/publish-ledger.ts';
 
 const TOO_SLOW: Drop = {
@@ -39,6 +40,8 @@ export class Peer implements Link {
   readonly receiveMaximum: number;
   readonly isBridge: boolean;
   readonly publishes = new PublishLedger(() => this.connection.isBetweenSlices);
+  /** Made by the first publish that may have to wait. */
+  roomWait: RoomWait | undefined;
   readonly #wantsProblems: boolean;
   readonly #aliasesMax: number;
   /** Topic aliases last as long as the connection, and each direction has its own. */

@@ -6,6 +6,8 @@ import type { LiveMessage, LiveReply } from '../../../core/live/types.ts';
 import type { OutgoingMessage, Tags } from '../../../core/message.ts';
 import { NO_IDS, originOf, userPropertiesOf, type Message } from '../messages/message.ts';
 import { attributesOf } from '../messages/view.ts';
+import { shortageAmong } from '../publishing/shortage.ts';
+import type { Shortage } from '../../../transport/publishes/shortages.ts';
 import type { Parts } from '../parts.ts';
 import { DirectCopy } from '../publishing/copies.ts';
 import type { Subscription } from '../publishing/subscriber.ts';
@@ -66,6 +68,14 @@ export class KubeMqMapping implements Mapping {
       if (state !== undefined) await writer.store([state]);
     };
     return send();
+  }
+
+  /** Why the channel of a mapped topic has no room. Throws if the client cannot publish to it. */
+  shortageOf(client: Client, topic: string): Shortage | undefined {
+    const target = targetOf(topic, this.#parts.config, REASON.topicNameInvalid);
+    requireNeeds(client, MQTT_RIGHTS.publish.each.mapped, target);
+    const isStored = target.kind === 'queue' || target.kind === 'log';
+    return isStored ? shortageAmong(this.#parts, [target.channel], undefined) : undefined;
   }
 
   /** Throws if the client cannot have a will with this topic. False for an ordinary topic. */

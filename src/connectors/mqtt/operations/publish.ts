@@ -1,3 +1,5 @@
+import { holderOf } from '../../../base/memory/holder.ts';
+import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import { BrokerError } from '../../../core/errors.ts';
 import { dropsConnection } from '../../../core/ports/faults.ts';
 import type { Peer } from '../connection/peer.ts';
@@ -12,8 +14,11 @@ import { MqttError, REASON } from '../wire/reasons.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
-import type { PublishContent } from '../../../transport/publishes/fingerprint.ts';
+import { RoomWait } from '../../../transport/publishes/room-wait.ts';
+import type { Shortage } from '../../../transport/publishes/shortages.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
+
+type Header = Pick<Publish, 'qos' | 'packetId'>;
 
 /** Section 3.3. With QoS 2, the message is passed on at once, and its identifier is kept until the PUBREL. */
 export function publish(peer: Peer, packet: Publish): Promise<void> | undefined {
@@ -27,7 +32,50 @@ export function publish(peer: Peer, packet: Publish): Promise<void> | undefined 
 /** No later packet is read while a PUBLISH waits for its user's quota, so it is recorded after that pause. */
 function receive(peer: Peer, packet: Publish): void {
   const expectsAnswer = packet.qos > 0 && peer.connection.version === 5;
-  peer.publishes.receive(expectsAnswer, unansweredRefusalOf, (recorded) => passOn(peer, packet, recorded));
+  peer.publishes.receive(expectsAnswer, unansweredRefusalOf, (recorded) => {
+    const message = messageOf(peer, packet);
+    const mayWait =
+      peer.roomWait !== undefined || (expectsAnswer && peer.session.deliveries?.hasOriginals === true);
+    if (!mayWait || !waitsForRoom(peer, packet, message, recorded)) passOn(peer, packet, message, recorded);
+  });
+}
+
+/** Returns true if the message waits for room, or behind one that does. */
+function waitsForRoom(peer: Peer, packet: Publish, given: Message, recorded: RecordedPublish): boolean {
+  const { connection } = peer;
+  const { clock, socket } = connection.context;
+  let message = given;
+  const findShortage = (): Shortage | undefined =>
+    recorded.expectsAnswer ? shortageOf(peer, message) : undefined;
+  peer.roomWait ??= new RoomWait(peer.publishes, clock, holderOf(socket));
+  if (!peer.roomWait.mustWait(findShortage)) return false;
+  message = { ...given, payload: unpinned(given.payload), forwarded: unpinned(given.forwarded) };
+  const header = { qos: packet.qos, packetId: packet.packetId };
+  peer.roomWait.add({
+    bytes: message.payload.length + message.forwarded.length + message.topic.length,
+    findShortage,
+    run() {
+      try {
+        passOn(peer, header, message, recorded);
+      } catch (caught) {
+        recorded.refuse(unansweredRefusalOf(caught));
+        connection.end(caught);
+      }
+    },
+  });
+  return true;
+}
+
+function shortageOf(peer: Peer, message: Message): Shortage | undefined {
+  const { mapping, publisher } = peer.connection.shared;
+  try {
+    if (mapping?.owns(message.topic) === true) return mapping.shortageOf(peer.client, message.topic);
+    peer.grantTo(message.topic);
+    return publisher.shortageOf(message);
+  } catch {
+    // The publish itself meets the same error, and reports it.
+    return undefined;
+  }
 }
 
 function causeOf(error: unknown): RefusalCause {
@@ -38,12 +86,10 @@ function unansweredRefusalOf(error: unknown): Refusal {
   return { cause: causeOf(error), isAnswered: false };
 }
 
-function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
+function passOn(peer: Peer, packet: Header, message: Message, recorded: RecordedPublish): void {
   const { connection, session, client } = peer;
   const { shared, replies } = connection;
   const { qos, packetId } = packet;
-  const message = messageOf(peer, packet);
-  recorded.identify(message, contentOf);
   shared.traffic.publishesReceived++;
   shared.traffic.payloadBytesReceived += message.payload.length;
   if (qos === 2 && isRepeat(peer, packetId)) {
@@ -108,10 +154,6 @@ function passOn(peer: Peer, packet: Publish, recorded: RecordedPublish): void {
   });
 }
 
-function contentOf({ topic, forwarded, payload }: Message): PublishContent {
-  return [topic, forwarded, payload];
-}
-
 function messageOf(peer: Peer, packet: Publish): Message {
   const { shared, context } = peer.connection;
   const { payload, qos, retain, properties } = packet;
@@ -145,14 +187,14 @@ function isRepeat(peer: Peer, packetId: number): boolean {
   return false;
 }
 
-function confirm(peer: Peer, { qos, packetId }: Publish, isMatched: boolean): void {
+function confirm(peer: Peer, { qos, packetId }: Header, isMatched: boolean): void {
   if (qos === 1)
     peer.acknowledge('puback', packetId, isMatched ? REASON.success : REASON.noMatchingSubscribers);
   else if (qos === 2) peer.acknowledge('pubrec', packetId);
 }
 
 /** Without an acknowledgement that can say no, closing the connection is the only way not to drop the message silently. */
-function refuse(peer: Peer, { qos, packetId }: Publish, recorded: RecordedPublish, error: unknown): void {
+function refuse(peer: Peer, { qos, packetId }: Header, recorded: RecordedPublish, error: unknown): void {
   const { kind } = error instanceof MqttError ? { kind: undefined } : BrokerError.from(error);
   const mustClose = dropsConnection(error) || kind === 'draining' || kind === 'internal';
   if (mustClose || !recorded.expectsAnswer || peer.connection.isClosed) {

@@ -21,6 +21,8 @@ import {
   optionsFor,
   type SubscriptionTree,
 } from './subscriber.ts';
+import { shortageAmong } from './shortage.ts';
+import type { Shortage } from '../../../transport/publishes/shortages.ts';
 import { PublishTrace } from './trace.ts';
 import type { Writer } from '../store/writer.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
@@ -180,11 +182,20 @@ export class Publisher {
     const lowMemory = ownBrokerOf(this.#parts).memoryRefusal(copies);
     if (lowMemory !== undefined) return new BrokerError('unavailable', lowMemory);
     // The exchange has asked the quotas before it confirmed a message of the inbox.
-    if (quotas === undefined || fromInbox !== undefined || quotas.full().length === 0) return undefined;
+    if (quotas === undefined || fromInbox !== undefined || !quotas.hasFull()) return undefined;
     // A session also counts for its other filters, whose quotas must not refuse this topic.
     const names = [...copies, ...(bridged?.appends ?? [])].map(({ channel }) => channel);
     if (names.length > 0) names.push(topicChannel(message.topic));
     return quotas.refusalAmong(names, (name) => quotas.covering(name));
+  }
+
+  /** Why `publish` would refuse this message now, if that is a lack of room. */
+  shortageOf(message: Message): Shortage | undefined {
+    const { topic, qos, retain, payload } = message;
+    const sessions = this.queuingSubscribers(topic, qos).map(({ channel }) => channel);
+    const channels = [...sessions, ...this.exchangeQueuesOf(message)];
+    const isStored = channels.length > 0 || (retain && payload.length > 0);
+    return isStored ? shortageAmong(this.#parts, channels, topicChannel(topic)) : undefined;
   }
 
   #currentFilters(): NearFilters {

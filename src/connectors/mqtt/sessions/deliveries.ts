@@ -56,6 +56,16 @@ export class Deliveries {
     link.publishes.watch({ clock: parts.context.clock, unsettled });
   }
 
+  /** Whether the client has a message that the refusal of a publish would bring back. */
+  get hasOriginals(): boolean {
+    return this.#inFlight.size > 0 && this.#canResume;
+  }
+
+  /** A message comes again only after a close, which would end a session that cannot resume. */
+  get #canResume(): boolean {
+    return this.#session.isDurable && this.#session.expirySeconds > 0;
+  }
+
   /** Starts to consume a queue, unless it does already. `onEnd` gets the reason if the broker ends that. */
   consume(key: string, options: SourceOptions, onEnd: (reason: BrokerError) => void): void {
     if (this.isConsuming(key)) return;
@@ -150,16 +160,15 @@ export class Deliveries {
     this.#inFlight.delete(packetId);
     // Most libraries send the PUBACK when the handler returns, right behind the copy that it has published.
     const removal = reason >= FIRST_FAILURE ? 'reject' : 'ack';
-    if (this.#link.publishes.tryRemoval(removal, pending.publishesBefore)) pending.source.ack(pending);
+    if (this.#link.publishes.isClearAfter(pending.publishesBefore)) pending.source.ack(pending);
     else this.#removeBehindPublishes(pending, removal);
     this.#pump();
   }
 
   #removeBehindPublishes(pending: Pending, removal: Removal): void {
-    this.#link.publishes.checkRemoval(removal, pending.publishesBefore, (mustKeep) => {
-      // A message comes again only after a close, which would end a session that cannot resume.
-      const canResume = this.#session.isDurable && this.#session.expirySeconds > 0;
-      if (mustKeep && (canResume || this.#isStopped)) this.#refusePuback(pending);
+    const original = { channel: pending.source.options.channel, publishesBefore: pending.publishesBefore };
+    this.#link.publishes.checkRemoval(removal, original, (mustKeep) => {
+      if (mustKeep && (this.#canResume || this.#isStopped)) this.#refusePuback(pending);
       else pending.source.ack(pending);
     });
   }

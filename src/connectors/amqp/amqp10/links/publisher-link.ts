@@ -28,6 +28,8 @@ import { addRecheck } from './rechecks.ts';
 import { pacedLink } from '../../../kit/quotas/paced-link.ts';
 import { LINK_RIGHTS } from '../rights.ts';
 import { describeTooLarge } from '../../publishing/too-large.ts';
+import type { IncomingPublish } from '../../publishing/publisher.ts';
+import { mayWaitForRoom, waitsForRoom } from '../../publishing/wait-for-room.ts';
 import { publishRefusalCauseOf } from '../../errors.ts';
 
 /** The messages of one link that may be on their way or unconfirmed. */
@@ -141,6 +143,22 @@ class PublisherLink {
       if (converted.ignored !== undefined)
         this.#channel.model.host.topology.ignored.check('message annotation', [converted.ignored], {});
       const message = { publish: this.#targetOf(converted), properties: converted.properties, body };
+      if (!mayWaitForRoom(this.#channel.model) || !this.#waitsForRoom(delivery, message))
+        this.#publishNow(delivery, message);
+    } catch (caught) {
+      this.#refuse(delivery, caught);
+    }
+  }
+
+  #waitsForRoom(delivery: IncomingDelivery, message: IncomingPublish): boolean {
+    const attempt = { channel: this.#channel.model, recorded: delivery.recorded, message };
+    return waitsForRoom(this.#connection.session.publisher, attempt, (kept) =>
+      this.#publishNow(delivery, kept),
+    );
+  }
+
+  #publishNow(delivery: IncomingDelivery, message: IncomingPublish): void {
+    try {
       this.#channel.publish(delivery.recorded, message, (outcome, fullQueue) => {
         if (outcome === 'unroutable' && this.#isReplicated) this.#endIfQueueIsGone();
         const isExplained =

@@ -103,10 +103,11 @@ function mustKeepAny(
 ): boolean | Promise<boolean> {
   const acks = settlements.filter(({ how }) => how === 'ack');
   const publishesBefore = acks.reduce((min, one) => Math.min(min, one.unacked.publishesBefore), ledger.count);
-  if (publishesBefore === ledger.count) return false;
+  const oldest = acks.find(({ unacked }) => unacked.publishesBefore === publishesBefore)?.unacked;
+  if (oldest === undefined || publishesBefore === ledger.count) return false;
   const result = Promise.withResolvers<boolean>();
   let known: boolean | undefined;
-  ledger.checkRemoval('ack', publishesBefore, (mustKeep) => result.resolve((known = mustKeep)));
+  ledger.checkRemoval('ack', oldest, (mustKeep) => result.resolve((known = mustKeep)));
   return known ?? result.promise;
 }
 

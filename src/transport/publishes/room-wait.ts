@@ -1,0 +1,125 @@
+import { realTime, type Clock, type Timer } from '../../base/clock.ts';
+import { HELD_MESSAGE_BYTES, type Holder } from '../../base/memory/holder.ts';
+import type { PublishLedger } from './publish-ledger.ts';
+import type { Shortage } from './shortages.ts';
+
+export const ROOM_WAIT_LIMITS = {
+  /** How long a client's publish waits. That doubles each time that it has passed, so a relay also gets through a quota that frees slowly. */
+  firstMs: 60_000,
+  /** It is less than AMQP's default consumer timeout. */
+  longestMs: 960_000,
+  /** How long it waits if it holds up an acknowledgement that would make room. */
+  inTheWayMs: 1000,
+  checkMs: 50,
+  /** If more publishes wait than this, the wait ends. */
+  publishesMax: 10_000,
+  bytesMax: 16 * 1024 * 1024,
+} as const;
+
+/** Undefined if the publish may go on, which includes one that will be refused for another reason. */
+export type FindShortage = () => Shortage | undefined;
+
+export interface WaitingPublish {
+  /** The memory that its content holds. */
+  readonly bytes: number;
+  readonly findShortage: FindShortage;
+  /** Publishes it as if it had arrived now, which refuses it if there is still no room. It must not throw. */
+  run(): void;
+}
+
+/**
+ * Lets the publishes of a client that holds messages wait for room, in their order (ADR-0100). A refusal would requeue those messages,
+ * because no later publish can be trusted to be a retry. A relay that retries would then repeat them for as long as the shortage lasts.
+ */
+export class RoomWait {
+  readonly #ledger: PublishLedger;
+  readonly #clock: Clock;
+  readonly #memory: Holder;
+  readonly #line: WaitingPublish[] = [];
+  #bytes = 0;
+  #limitMs: number = ROOM_WAIT_LIMITS.firstMs;
+  /** When the first publish of the line began to wait. */
+  #since: number | undefined;
+  /** The shortage that has outlasted a wait. Until it is over nothing waits, so a client that gives up on its messages waits only once. */
+  #lasting: Shortage | undefined;
+  #timer: Timer | undefined;
+  #isRunning = false;
+  #isEnding = false;
+
+  constructor(ledger: PublishLedger, clock: Clock, memory: Holder) {
+    this.#ledger = ledger;
+    this.#clock = realTime(clock);
+    this.#memory = memory;
+  }
+
+  /** Whether a publish that arrives now must be passed to `add`. */
+  mustWait(findShortage: FindShortage): boolean {
+    return this.#line.length > 0 || this.#shortageOf(findShortage) !== undefined;
+  }
+
+  add(publish: WaitingPublish): void {
+    this.#line.push(publish);
+    this.#bytes += publish.bytes;
+    this.#memory.charge('unsettled', publish.bytes + HELD_MESSAGE_BYTES);
+    if (this.#timer === undefined || this.#isOverfull()) this.#runWhatMayGo();
+  }
+
+  /** Runs all waiting publishes now. It is for a close, and for a command that cannot run before they have their outcomes. */
+  end(): void {
+    if (this.#line.length === 0) return;
+    this.#isEnding = true;
+    this.#runWhatMayGo();
+  }
+
+  #shortageOf(findShortage: FindShortage): Shortage | undefined {
+    if (this.#lasting?.isOver() === false) return undefined;
+    this.#lasting = undefined;
+    const shortage = findShortage();
+    return shortage !== undefined && this.#ledger.hasOriginals() ? shortage : undefined;
+  }
+
+  /** One publish may always wait, however large it is. */
+  #isOverfull(): boolean {
+    const { publishesMax, bytesMax } = ROOM_WAIT_LIMITS;
+    const { length } = this.#line;
+    return length > publishesMax || (length > 1 && this.#bytes > this.#memory.bufferBytes(bytesMax));
+  }
+
+  #runWhatMayGo(): void {
+    // A publish that fails can close its channel or connection, which calls `end`.
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    for (
+      let first = this.#line[0];
+      first !== undefined && !this.#goesOnWaiting(first);
+      first = this.#line[0]
+    ) {
+      this.#line.shift();
+      this.#bytes -= first.bytes;
+      this.#memory.release('unsettled', first.bytes + HELD_MESSAGE_BYTES);
+      this.#since = undefined;
+      first.run();
+    }
+    this.#isRunning = false;
+    this.#isEnding = false;
+    if (this.#line.length > 0)
+      this.#timer = this.#clock.after(ROOM_WAIT_LIMITS.checkMs, () => this.#runWhatMayGo());
+  }
+
+  #goesOnWaiting({ findShortage }: WaitingPublish): boolean {
+    const shortage = this.#isEnding ? undefined : this.#shortageOf(findShortage);
+    if (shortage === undefined) return false;
+    const now = this.#clock.now();
+    if (this.#since === undefined) shortage.report();
+    const waitedMs = now - (this.#since ??= now);
+    const isInTheWay =
+      waitedMs >= ROOM_WAIT_LIMITS.inTheWayMs &&
+      this.#ledger.queuesOfWaitingRemovals().some((queue) => shortage.isEasedBy(queue));
+    if (waitedMs >= this.#limitMs) this.#limitMs = Math.min(2 * this.#limitMs, ROOM_WAIT_LIMITS.longestMs);
+    else if (!isInTheWay && !this.#isOverfull()) return true;
+    this.#lasting = shortage;
+    return false;
+  }
+}

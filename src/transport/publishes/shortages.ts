@@ -1,0 +1,32 @@
+import type { BrokerView } from '../../core/broker-api.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
+import type { OutgoingMessage } from '../../core/message.ts';
+import type { FullQuota, StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
+
+/** Why the broker has no room for a publish. */
+export interface Shortage {
+  isOver(): boolean;
+  /** Whether removing a message from this queue helps to end it. */
+  isEasedBy(queue: ChannelName): boolean;
+  /** Tells the operator that a publish has met it. */
+  report(): void;
+}
+
+export function quotaShortage(quotas: StorageQuotas, full: FullQuota | undefined): Shortage | undefined {
+  if (full === undefined) return undefined;
+  const { quota } = full;
+  return {
+    isOver: () => !quotas.full().includes(quota),
+    isEasedBy: (queue) => quotas.reachedBy(queue).includes(quota),
+    report: () => quotas.noteRefusal(full),
+  };
+}
+
+/** A resource alarm, or a queue that holds too much of the memory. The broker reports both by itself. */
+export function resourceShortage(
+  broker: Pick<BrokerView, 'resourceAlarm' | 'memoryRefusal'>,
+  copies: readonly OutgoingMessage[],
+): Shortage | undefined {
+  const isOver = (): boolean => (broker.resourceAlarm() ?? broker.memoryRefusal(copies)) === undefined;
+  return isOver() ? undefined : { isOver, isEasedBy: () => true, report: () => undefined };
+}
