@@ -260,7 +260,7 @@ export const WATCHED: { readonly [Code in WatchedCode]: Watched<FactsByCode[Code
         'quota-slows': `the user '${user}' has been slowed by the quota of ${detail}`,
         'quota-refuses': `the user '${user}' has been refused by the quota of ${detail}`,
         alarm: `a resource alarm has refused or held all senders: ${detail}`,
-        'storage-quota': `the storage quota '${detail}' has been used up and has refused messages${channel === undefined ? '' : `, such as those for '${channel}'`}`,
+        'storage-quota': `the storage quota '${detail}' has been used up and has refused or held messages${channel === undefined ? '' : `, such as those for '${channel}'`}`,
         'queue-full': `it has been full and has refused new messages${sender}`,
       };
       return `For ${lasted}, ${what[cause]}.`;

@@ -48,7 +48,7 @@ it('stores the waiting publishes in their order when there is room, and then let
   publish('b', { isCovered: false });
   acknowledge('source');
   clock.advance(firstMs - checkMs);
-  expect([outcomes, state.reports, memory.bytes > 0]).toEqual([[], 1, true]);
+  expect([outcomes, state.reports, memory.bytes > 0]).toEqual([[], firstMs / checkMs, true]);
   state.isFull = false;
   clock.advance(checkMs);
   expect([outcomes, memory.bytes]).toEqual([['a stored', 'b stored', 'removed'], 0]);

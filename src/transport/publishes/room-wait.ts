@@ -52,9 +52,13 @@ export class RoomWait {
     this.#memory = memory;
   }
 
+  get isWaiting(): boolean {
+    return this.#line.length > 0;
+  }
+
   /** Whether a publish that arrives now must be passed to `add`. */
   mustWait(findShortage: FindShortage): boolean {
-    return this.#line.length > 0 || this.#shortageOf(findShortage) !== undefined;
+    return this.isWaiting || this.#shortageOf(findShortage) !== undefined;
   }
 
   add(publish: WaitingPublish): void {
@@ -112,7 +116,7 @@ export class RoomWait {
     const shortage = this.#isEnding ? undefined : this.#shortageOf(findShortage);
     if (shortage === undefined) return false;
     const now = this.#clock.now();
-    if (this.#since === undefined) shortage.report();
+    shortage.report();
     const waitedMs = now - (this.#since ??= now);
     const isInTheWay =
       waitedMs >= ROOM_WAIT_LIMITS.inTheWayMs &&

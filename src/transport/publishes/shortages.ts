@@ -8,7 +8,7 @@ export interface Shortage {
   isOver(): boolean;
   /** Whether removing a message from this queue helps to end it. */
   isEasedBy(queue: ChannelName): boolean;
-  /** Tells the operator that a publish has met it. */
+  /** Tells the operator that a publish waits for its end. A problem lasts as long as that is repeated. */
   report(): void;
 }
 

@@ -1,4 +1,5 @@
 /* A relay's copy waits for room. So one that waits for its answers forwards each message once, and one that does not loses nothing. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ManualClock } from '../../../src/base/clock.ts';
 import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.ts';
@@ -8,7 +9,7 @@ import { ROOM_WAIT_LIMITS, RoomWait } from '../../../src/transport/publishes/roo
 import { useServer } from '../../support/broker/server.ts';
 import { amqp } from '../../support/uniform-clients/amqp.ts';
 import { MqttConnection } from '../../support/uniform-clients/mqtt-connection.ts';
-import { RELAYS, type Relay } from './relays.ts';
+import { PREFETCH, RELAYS, type Relay } from './relays.ts';
 
 const ORIGINALS = ['a', 'b', 'c'];
 /** One copy uses the quota up. */
@@ -63,14 +64,15 @@ async function prepare(relay: Relay, sourceName = 'source') {
   }
   onTestFinished(async () => {
     client.lifetime.cut();
-    for (const queue of [source, target]) await admin.channel.deleteQueue(queue);
+    if (server().phase === 'serving')
+      for (const queue of [source, target]) await admin.channel.deleteQueue(queue);
   });
   const added = vi.spyOn(RoomWait.prototype, 'add');
   const untilWaiting = (count: number) => expect.poll(() => added.mock.calls.length).toBe(count);
   const send = (body: string) => client.publishAndWait!(Buffer.from(body.padEnd(QUOTA_BYTES)));
   const from = relay.isMqtt ? sessionChannel(source) : channelName(`amqp.default.${source}`);
   const sourceStats = () => server().broker.queueStats(from);
-  return { client, acks, copies, takeCopies, sourceStats, send, untilWaiting };
+  return { admin, source, client, acks, copies, takeCopies, sourceStats, send, untilWaiting };
 }
 
 const ANSWERED = RELAYS.filter(({ getsAnswers }) => getsAnswers);
@@ -180,4 +182,60 @@ it('lets the copy of an MQTT relay wait for the end of a resource alarm', async 
   await expect.poll(sourceStats).toMatchObject({ acknowledged: 1 });
   await takeCopies();
   expect(copies).toEqual(['a']);
+});
+
+it('sends a relay no more than its prefetch while its acknowledgements wait', async () => {
+  const { admin, source, client, acks, takeCopies, sourceStats, send, untilWaiting } = await prepare(
+    ANSWERED[0]!,
+  );
+  await admin.send(
+    source,
+    Array.from({ length: PREFETCH }, () => ({ body: 'later' })),
+  );
+  await client.inbox.take(PREFETCH - ORIGINALS.length, 60_000);
+  await send('filler');
+  void send('a');
+  acks[0]!();
+  await untilWaiting(1);
+  for (let turn = 0; turn < 3; turn++) await client.roundTrip();
+  expect(sourceStats()).toMatchObject({ ready: ORIGINALS.length, inFlight: PREFETCH });
+  await takeCopies();
+  clock.advance(checkMs);
+  await expect.poll(sourceStats).toMatchObject({ ready: ORIGINALS.length - 1, acknowledged: 1 });
+});
+
+it('accepts the retained MQTT message that fills a quota, as it does any other', async () => {
+  const endpoint = { port: (listener: string) => server().address(listener).port };
+  const { mqtt, lifetime } = await MqttConnection.open(endpoint, { protocolVersion: 5 });
+  const admin = await amqp.connect(endpoint);
+  onTestFinished(lifetime.cut);
+  onTestFinished(() => admin.cut());
+  await admin.channel.assertQueue('copies-of-retained');
+  await admin.channel.bindQueue('copies-of-retained', 'amq.topic', 'shared-retained');
+  const retain = (bytes: number) =>
+    mqtt.publishAsync('shared-retained', Buffer.alloc(bytes), { qos: 1, retain: true });
+  await retain(QUOTA_BYTES);
+  await expect(retain(2 * QUOTA_BYTES)).rejects.toThrow('Quota exceeded');
+  await retain(0);
+});
+
+// This test stops the broker, so it is the last.
+it('ends the waits when the broker stops, long before the end of the grace period', async () => {
+  const relays = [];
+  for (const relay of ANSWERED) relays.push(await prepare(relay));
+  await relays[0]!.send('filler');
+  const answers = Promise.all(relays.map(({ send }) => send('a')));
+  await relays.at(-1)!.untilWaiting(relays.length);
+  const stopped = server().stop(firstMs);
+  let passedMs = 0;
+  const waiting = Symbol();
+  const passTime = async (until: Promise<unknown>): Promise<void> => {
+    while ((await Promise.race([until, sleep(5, waiting)])) === waiting) {
+      clock.advance(checkMs);
+      passedMs += checkMs;
+    }
+  };
+  await passTime(answers);
+  expect([await answers, passedMs < firstMs / 2]).toEqual([relays.map(() => false), true]);
+  await passTime(stopped);
 });

@@ -192,6 +192,7 @@ export class OpenSession extends SessionBase implements ChannelsHost, PublisherH
   leave(): void {
     const { batches } = this.publisher;
     this.isLeaving = true;
+    for (const { roomWait } of this.channels.all()) roomWait?.end();
     this.#leaveTimer?.cancel();
     this.#leaveTimer = realTime(this.clock).after(AMQP_LIMITS.blockedLeaveMs, () => {
       if (batches.isBlocked) batches.stop();

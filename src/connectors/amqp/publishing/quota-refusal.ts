@@ -48,7 +48,7 @@ export function shortageOf(
   { publish, properties }: { readonly publish: PublishMethod; readonly properties: Buffer },
 ): Shortage | undefined {
   const quotas = host.clients.storageQuotas;
-  if (quotas?.hasFull() !== true) return undefined;
+  if (quotas?.hasFull() !== true || host.isLeaving === true) return undefined;
   try {
     const read = router.read(properties);
     const routed = router.route(publish, read);

@@ -44,6 +44,8 @@ export function waitsForRoom(
       // The quota must count this publish before the next one is checked.
       publisher.batches.flush();
       host.flushSoon();
+      if (channel.roomWait?.isWaiting === true) return;
+      for (const consumer of channel.consumers.values()) host.creditDue(consumer);
     },
   });
   return true;

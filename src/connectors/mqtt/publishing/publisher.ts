@@ -4,6 +4,7 @@ import { BrokerError } from '../../../core/errors.ts';
 import type { OutgoingMessage } from '../../../core/message.ts';
 import type { InjectedFault } from '../../../core/ports/faults.ts';
 import type { Delivery } from '../../../core/queue-types.ts';
+import type { StorageQuota } from '../../../core/storage-quotas/tally.ts';
 import type { Destination } from '../../kit/resources/resources.ts';
 import type { BridgedCopies } from '../../kit/topic-bridge.ts';
 import { exchangeCopiesOf, fullQueueError } from '../bridge/messages.ts';
@@ -130,6 +131,8 @@ export class Publisher {
     const source = { message, clientId, note, id, provenance: trace?.provenance, now };
     let bridged: BridgedCopies | undefined;
     let change: RetainedChange | undefined;
+    // The retained message may itself fill a quota, and the publish that crosses the limit is accepted.
+    const fullBefore = message.retain ? context.storageQuotas?.full() : undefined;
     try {
       bridged = this.#toExchange(publication, source);
       if (message.retain) change = retained.change(message, { clientId, id, at: now });
@@ -159,7 +162,9 @@ export class Publisher {
     for (const copy of bridged?.messages ?? []) messages.push(copy);
     // A route's own send is checked by the core.
     const refusal =
-      writer === this.#parts.writer ? this.#roomRefusal(publication, messages, bridged) : undefined;
+      writer === this.#parts.writer
+        ? this.#roomRefusal(publication, messages, bridged, fullBefore)
+        : undefined;
     if (refusal !== undefined) {
       done(refusal);
       return;
@@ -174,6 +179,7 @@ export class Publisher {
     { message, fromInbox, toExchange }: Publication,
     copies: readonly OutgoingMessage[],
     bridged: BridgedCopies | undefined,
+    fullBefore: readonly StorageQuota[] | undefined,
   ): BrokerError | undefined {
     const quotas = this.#parts.context.storageQuotas;
     // A will was accepted with its connection, so only twice a quota makes it wait.
@@ -186,7 +192,8 @@ export class Publisher {
     // A session also counts for its other filters, whose quotas must not refuse this topic.
     const names = [...copies, ...(bridged?.appends ?? [])].map(({ channel }) => channel);
     if (names.length > 0) names.push(topicChannel(message.topic));
-    return quotas.refusalAmong(names, (name) => quotas.covering(name));
+    const full = fullBefore ?? quotas.full();
+    return quotas.refusalAmong(names, (name) => quotas.covering(name).filter((one) => full.includes(one)));
   }
 
   /** Why `publish` would refuse this message now, if that is a lack of room. */

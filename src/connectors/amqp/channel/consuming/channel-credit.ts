@@ -15,6 +15,7 @@ interface CreditedChannel {
   readonly closed: boolean;
   readonly consumers: Map<string, Consumer>;
   readonly acknowledgements: { readonly ofConsumers: number };
+  readonly roomWait: { readonly isWaiting: boolean } | undefined;
   /** The broker has refused a consumer that started again after a pause. */
   onCancel(consumer: Consumer, reason: BrokerError): void;
   fail(error: ReplyError): void;
@@ -86,6 +87,8 @@ export class ChannelCredit implements ConsumerChannel {
     if (this.#hasOverdue) return 'its link has not settled the deliveries that timed out';
     if (this.linkCredit?.() === 0) return 'its link has no credit';
     if (!this.flowing) return 'its channel was stopped with channel.flow';
+    if (this.#channel.roomWait?.isWaiting === true)
+      return 'a publish on its channel waits for a storage quota';
     if (this.#sharedRoom > 0) return undefined;
     return `its channel is at its shared prefetch limit of ${this.sharedPrefetch}`;
   }
@@ -118,6 +121,8 @@ export class ChannelCredit implements ConsumerChannel {
     // A no-ack consumer does not use the shared prefetch, but waits while that is exhausted (measured on RabbitMQ).
     if (!this.admits(queue)) return 0;
     if (noAck) return prefetch;
+    // The acknowledgements wait behind that publish, so they do not make room for more messages yet.
+    if (this.#channel.roomWait?.isWaiting === true) return 0;
     return Math.min(prefetch - consumer.unacked, this.linkCredit?.() ?? Infinity, this.#sharedRoom);
   }
 
