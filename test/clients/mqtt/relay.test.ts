@@ -1,7 +1,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { ManualClock } from '../../../src/base/clock.ts';
 import { sessionChannel } from '../../../src/connectors/mqtt/topics/names.ts';
 import { channelName } from '../../../src/core/channel-name.ts';
 import { MemoryJournal } from '../../../src/journal/memory/index.ts';
+import { ROOM_WAIT_LIMITS } from '../../../src/transport/publishes/room-wait.ts';
 import { startServer } from '../../support/broker/server.ts';
 import { persistent, RawMqtt } from '../../support/protocol-helpers/mqtt-wire.ts';
 
@@ -9,9 +11,9 @@ describe.each([
   ['in', sessionChannel('relay')],
   ['$share/g/in', channelName('mqtt.~share.g~in')],
 ])('a relay of %s that sends its PUBACK right behind the copy', (filter, source) => {
-  async function start() {
+  async function start(clock?: ManualClock) {
     const journal = new MemoryJournal();
-    const server = await startServer({ connectors: ['mqtt'], journal });
+    const server = await startServer({ connectors: ['mqtt'], journal, ...(clock && { clock }) });
     const resume = (): void => {
       journal.faults.holdCommits = false;
       journal.commit();
@@ -72,10 +74,14 @@ describe.each([
   it.each(['before', 'after'])(
     'gets it again if an alarm refuses the copy %s the PUBACK has come',
     async (when) => {
-      const { journal, relay, forward, puback, stats } = await start();
+      const clock = new ManualClock(Date.now());
+      const { journal, relay, forward, puback, stats } = await start(clock);
       journal.faults.lowSpace = true;
       if (when === 'after') forward();
       else relay.send(relay.publishOf('out', 'copy'));
+      relay.send({ cmd: 'pingreq' });
+      await relay.expect({ cmd: 'pingresp' });
+      clock.advance(when === 'after' ? ROOM_WAIT_LIMITS.inTheWayMs : ROOM_WAIT_LIMITS.firstMs);
       await relay.expect({ cmd: 'puback', reasonCode: 0x83 });
       if (when === 'before') relay.send(puback);
       await expect.poll(() => stats()?.inFlight).toBe(0);
