@@ -102,7 +102,7 @@ describe('a connector that is added to the list', () => {
 
   it('stops the start with the place of a declaration that fails', async () => {
     await expect(start('refused', { enable: true, boxes: [{ name: 'a b', note: '' }] })).rejects.toThrow(
-      'lines cannot start: connectors.lines.boxes[0] (a b): ',
+      'connectors.lines.boxes[0] (a b): a channel name cannot',
     );
   });
 
