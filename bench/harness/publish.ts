@@ -43,6 +43,8 @@ const HEAD = ['Workload', 'Polymq', 'Peer', 'Its figure', 'Polymq is', 'Id'];
 const INTERVAL = 'the 95 % confidence interval';
 
 const isHeadlineRun = ({ command }: Results): boolean => command.includes('--headline');
+/** The version is followed by its commit. */
+const releaseOf = ({ versions }: Results): string | undefined => versions['Polymq']?.split(' ')[0];
 const isHeadlineRow = (row: Row): boolean => headlineRowOf(row) !== undefined;
 
 /** Merges results files into the README, the performance pages and the chart. */
@@ -63,9 +65,12 @@ export async function publish(files: readonly string[]): Promise<void> {
 
 /**
  * Adds a run. Only a complete headline run replaces the rows of the last one. Any other run replaces the other rows of its ids,
- * which include a headline row that is newer than the last headline run.
+ * which include a headline row that is newer than the last headline run. The runs of other releases are dropped.
  */
-export function merge(earlier: readonly Results[], run: Results): Results[] {
+export function merge(published: readonly Results[], run: Results): Results[] {
+  const earlier = published.filter((one) => releaseOf(one) === releaseOf(run));
+  if (!isHeadlineRun(run) && published.some(isHeadlineRun) && !earlier.some(isHeadlineRun))
+    throw new Error(`Cannot publish: publish a headline run of Polymq ${String(releaseOf(run))} first.`);
   if (isHeadlineRun(run)) {
     const failed = headlineTable(run.table).find(({ ours }) => ours === undefined);
     if (failed !== undefined) throw new Error(`Cannot publish: the row "${failed.measure}" has no result.`);

@@ -155,6 +155,16 @@ describe('the published results', () => {
     expect(merge([run('first', rate)], later)).toEqual([later]);
   });
 
+  it('keep the runs of one release only, which begins with its headline run', () => {
+    const rows = HEADLINE_ROWS.map((row) => ({ ...rate, ...row }));
+    const of = (Polymq: string, results: Results): Results => ({ ...results, versions: { Polymq } });
+    const old = [of('1.0.0 (a)', run('bench --headline', ...rows)), of('1.0.0 (a)', run('first', time))];
+    const headline = of('1.1.0 (b)', run('bench --headline', ...rows));
+    const later = of('1.1.0 (c)', run('second', rate));
+    expect(() => merge(old, later)).toThrow('a headline run of Polymq 1.1.0 first');
+    expect(merge(merge(old, headline), later)).toEqual([headline, later]);
+  });
+
   it('draw a loss as long as an equal win, on the other side', () => {
     const svg = drawChart(
       [4, 0.25, 0.9].map((value) => ({
