@@ -69,8 +69,8 @@ function connect(plan: Plan) {
   const pauses = inCircle(plan.pauses);
   const clock = new ManualClock();
   ledger.watch({ clock, unsettled: () => [...held].map((one) => one.publishesBefore) });
-  const shortage = { isOver: () => !isFull, isEasedBy: () => plan.sharesQuota, report() {} };
-  const findShortage = () => (isFull ? shortage : undefined);
+  const reached = { isOver: () => !isFull, isEasedBy: () => plan.sharesQuota, report() {} };
+  const findLimit = () => (isFull ? reached : undefined);
   const room = new RoomWait(ledger, clock, new Holder());
   return {
     messages,
@@ -104,7 +104,7 @@ function connect(plan: Plan) {
         else copy.refuse({ cause: 'storage-quota', isAnswered: true });
         outcome.resolve(isStored);
       };
-      if (room.mustWait(findShortage)) room.add({ bytes: 1, findShortage, run: () => void store() });
+      if (room.mustWait(findLimit)) room.add({ bytes: 1, findLimit, run: () => void store() });
       else void store();
       return outcome.promise;
     },

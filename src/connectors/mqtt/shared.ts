@@ -11,7 +11,7 @@ export interface Shared extends Pick<Services, 'mapping' | 'wills' | 'subscripti
   readonly traffic: Traffic;
   readonly replays: Services['replays'];
   readonly systemTopics: Pick<Services['systemTopics'], 'sendTo'>;
-  readonly publisher: Pick<Services['publisher'], 'grantTo' | 'publishForClient' | 'shortageOf'>;
+  readonly publisher: Pick<Services['publisher'], 'grantTo' | 'publishForClient' | 'reachedLimitOf'>;
   readonly writer: Pick<Writer, 'forget'>;
   readonly users: Logins;
   readonly hasRules: boolean;

@@ -15,7 +15,7 @@ function connect() {
   const state = { isFull: true, unsettled: [0], reports: 0 };
   ledger.watch({ clock, unsettled: () => state.unsettled });
   const room = new RoomWait(ledger, clock, memory);
-  const shortage = {
+  const reached = {
     isOver: () => !state.isFull,
     isEasedBy: (queue: string) => queue === 'shared',
     report: () => void state.reports++,
@@ -23,14 +23,14 @@ function connect() {
   const outcomes: string[] = [];
   function publish(name: string, { bytes = 1, isCovered = true } = {}): void {
     const recorded = ledger.record(true);
-    const findShortage = () => (state.isFull && isCovered ? shortage : undefined);
+    const findLimit = () => (state.isFull && isCovered ? reached : undefined);
     const run = (): void => {
-      const isRefused = findShortage() !== undefined;
+      const isRefused = findLimit() !== undefined;
       outcomes.push(`${name} ${isRefused ? 'refused' : 'stored'}`);
       if (isRefused) recorded.refuse({ cause: 'storage-quota', isAnswered: true });
       else recorded.accept('stored');
     };
-    if (room.mustWait(findShortage)) room.add({ bytes, findShortage, run });
+    if (room.mustWait(findLimit)) room.add({ bytes, findLimit, run });
     else run();
   }
   function acknowledge(queue: string): void {
@@ -63,7 +63,7 @@ it('refuses a client that holds no message, or holds none any more', () => {
   expect(outcomes).toEqual(['a refused', 'b refused']);
 });
 
-it('waits once for each shortage, and twice as long for the next, up to its limit', () => {
+it('waits once each time that the quota is full, and twice as long for the next, up to its limit', () => {
   const { clock, state, outcomes, publish } = connect();
   for (const waitMs of [firstMs, 2 * firstMs, 4 * firstMs, 8 * firstMs, longestMs, longestMs]) {
     state.isFull = true;

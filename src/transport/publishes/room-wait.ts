@@ -1,7 +1,7 @@
 import { realTime, type Clock, type Timer } from '../../base/clock.ts';
 import { HELD_MESSAGE_BYTES, type Holder } from '../../base/memory/holder.ts';
 import type { PublishLedger } from './publish-ledger.ts';
-import type { Shortage } from './shortages.ts';
+import type { ReachedLimit } from './reached-limits.ts';
 
 export const ROOM_WAIT_LIMITS = {
   /** How long a client's publish waits. That doubles each time that it has passed, so a relay also gets through a quota that frees slowly. */
@@ -17,19 +17,19 @@ export const ROOM_WAIT_LIMITS = {
 } as const;
 
 /** Undefined if the publish may go on, which includes one that will be refused for another reason. */
-export type FindShortage = () => Shortage | undefined;
+export type FindLimit = () => ReachedLimit | undefined;
 
 export interface WaitingPublish {
   /** The memory that its content holds. */
   readonly bytes: number;
-  readonly findShortage: FindShortage;
+  readonly findLimit: FindLimit;
   /** Publishes it as if it had arrived now, which refuses it if there is still no room. It must not throw. */
   run(): void;
 }
 
 /**
  * Lets the publishes of a client that holds messages wait for room, in their order (ADR-0100). A refusal would requeue those messages,
- * because no later publish can be trusted to be a retry. A relay that retries would then repeat them for as long as the shortage lasts.
+ * because no later publish can be trusted to be a retry. A relay that retries would then repeat them until there is room.
  */
 export class RoomWait {
   readonly #ledger: PublishLedger;
@@ -40,8 +40,8 @@ export class RoomWait {
   #limitMs: number = ROOM_WAIT_LIMITS.firstMs;
   /** When the first publish of the line began to wait. */
   #since: number | undefined;
-  /** The shortage that has outlasted a wait. Until it is over nothing waits, so a client that gives up on its messages waits only once. */
-  #lasting: Shortage | undefined;
+  /** The limit that has outlasted a wait. Until there is room again nothing waits, so a client that gives up on its messages waits only once. */
+  #lasting: ReachedLimit | undefined;
   #timer: Timer | undefined;
   #isRunning = false;
   #isEnding = false;
@@ -57,8 +57,8 @@ export class RoomWait {
   }
 
   /** Whether a publish that arrives now must be passed to `add`. */
-  mustWait(findShortage: FindShortage): boolean {
-    return this.isWaiting || this.#shortageOf(findShortage) !== undefined;
+  mustWait(findLimit: FindLimit): boolean {
+    return this.isWaiting || this.#reachedLimitOf(findLimit) !== undefined;
   }
 
   add(publish: WaitingPublish): void {
@@ -75,11 +75,11 @@ export class RoomWait {
     this.#runWhatMayGo();
   }
 
-  #shortageOf(findShortage: FindShortage): Shortage | undefined {
+  #reachedLimitOf(findLimit: FindLimit): ReachedLimit | undefined {
     if (this.#lasting?.isOver() === false) return undefined;
     this.#lasting = undefined;
-    const shortage = findShortage();
-    return shortage !== undefined && this.#ledger.hasOriginals() ? shortage : undefined;
+    const reached = findLimit();
+    return reached !== undefined && this.#ledger.hasOriginals() ? reached : undefined;
   }
 
   /** One publish may always wait, however large it is. */
@@ -112,18 +112,18 @@ export class RoomWait {
       this.#timer = this.#clock.after(ROOM_WAIT_LIMITS.checkMs, () => this.#runWhatMayGo());
   }
 
-  #goesOnWaiting({ findShortage }: WaitingPublish): boolean {
-    const shortage = this.#isEnding ? undefined : this.#shortageOf(findShortage);
-    if (shortage === undefined) return false;
+  #goesOnWaiting({ findLimit }: WaitingPublish): boolean {
+    const reached = this.#isEnding ? undefined : this.#reachedLimitOf(findLimit);
+    if (reached === undefined) return false;
     const now = this.#clock.now();
-    shortage.report();
+    reached.report();
     const waitedMs = now - (this.#since ??= now);
     const isInTheWay =
       waitedMs >= ROOM_WAIT_LIMITS.inTheWayMs &&
-      this.#ledger.queuesOfWaitingRemovals().some((queue) => shortage.isEasedBy(queue));
+      this.#ledger.queuesOfWaitingRemovals().some((queue) => reached.isEasedBy(queue));
     if (waitedMs >= this.#limitMs) this.#limitMs = Math.min(2 * this.#limitMs, ROOM_WAIT_LIMITS.longestMs);
     else if (!isInTheWay && !this.#isOverfull()) return true;
-    this.#lasting = shortage;
+    this.#lasting = reached;
     return false;
   }
 }

@@ -23,7 +23,7 @@ import { PublishRouter } from './router.ts';
 import type { Grants } from '../../../core/access/grants.ts';
 import { checkLargeMessage, checkUserId } from '../channel/checks.ts';
 import { Batches, type BatchesHost } from './batches.ts';
-import { fullQuotaOf, refuseForQuota, shortageOf } from './quota-refusal.ts';
+import { fullQuotaOf, refuseForQuota, reachedLimitOf } from './quota-refusal.ts';
 import type { Clock } from '../../../base/clock.ts';
 import type { Topology } from '../topology/topology.ts';
 import type { Vhost } from '../topology/vhost.ts';
@@ -31,7 +31,7 @@ import type { Commit, HeldPublish } from '../channel/transaction.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import type { Delays } from '../channel/host.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
-import type { Shortage } from '../../../transport/publishes/shortages.ts';
+import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {
@@ -119,8 +119,8 @@ export class Publisher {
   }
 
   /** The storage quota for which `publish` would refuse this message now. */
-  shortageOf(message: IncomingPublish): Shortage | undefined {
-    return shortageOf(this.#host, this.router, message);
+  reachedLimitOf(message: IncomingPublish): ReachedLimit | undefined {
+    return reachedLimitOf(this.#host, this.router, message);
   }
 
   /** Checks and routes a publish. The result is its outcome, or what `Batches` gives an outcome. */

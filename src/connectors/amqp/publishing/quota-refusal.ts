@@ -9,7 +9,7 @@ import { ReplyError } from '../wire/reply.ts';
 import type { BatchesHost } from './batches.ts';
 import type { Published } from '../tracing/publish-events.ts';
 import type { PublishRouter } from './router.ts';
-import { quotaShortage, type Shortage } from '../../../transport/publishes/shortages.ts';
+import { reachedQuota, type ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 
 /**
@@ -42,18 +42,18 @@ export function fullQuotaOf(
   return quotas.fullOf(bridgeQueue.queuesBehind(args.routingKey).map((channel) => ({ channel })));
 }
 
-export function shortageOf(
+export function reachedLimitOf(
   host: BatchesHost,
   router: PublishRouter,
   { publish, properties }: { readonly publish: PublishMethod; readonly properties: Buffer },
-): Shortage | undefined {
+): ReachedLimit | undefined {
   const quotas = host.clients.storageQuotas;
   if (quotas?.hasFull() !== true || host.isLeaving === true) return undefined;
   try {
     const read = router.read(properties);
     const routed = router.route(publish, read);
     const waitsIn = (read.policy?.delayMs ?? 0) === 0 ? undefined : router.delayQueue(publish, read, routed);
-    return quotaShortage(quotas, fullQuotaOf(host, publish, waitsIn ?? routed, routed));
+    return reachedQuota(quotas, fullQuotaOf(host, publish, waitsIn ?? routed, routed));
   } catch {
     // The publish itself meets the same error, and reports it.
     return undefined;

@@ -1,7 +1,7 @@
 import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 import { RoomWait } from '../../../transport/publishes/room-wait.ts';
-import type { Shortage } from '../../../transport/publishes/shortages.ts';
+import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import type { AmqpChannel } from '../channel/amqp-channel.ts';
 import type { IncomingPublish, Publisher } from './publisher.ts';
 
@@ -27,15 +27,15 @@ export function waitsForRoom(
 ): boolean {
   const { ledger, host } = channel;
   let message = given;
-  const findShortage = (): Shortage | undefined =>
-    recorded.expectsAnswer && !channel.closed ? publisher.shortageOf(message) : undefined;
+  const findLimit = (): ReachedLimit | undefined =>
+    recorded.expectsAnswer && !channel.closed ? publisher.reachedLimitOf(message) : undefined;
   channel.roomWait ??= new RoomWait(ledger, host.clock, host.memory);
-  if (!channel.roomWait.mustWait(findShortage)) return false;
+  if (!channel.roomWait.mustWait(findLimit)) return false;
   message = { publish: given.publish, properties: unpinned(given.properties), body: unpinned(given.body) };
   const resume = channel.publishes.defer();
   channel.roomWait.add({
     bytes: message.properties.length + message.body.length,
-    findShortage,
+    findLimit,
     run() {
       resume(() => {
         if (channel.closed) recorded.refuse({ cause: 'link-ended', isAnswered: false });

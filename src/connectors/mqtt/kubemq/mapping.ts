@@ -6,8 +6,8 @@ import type { LiveMessage, LiveReply } from '../../../core/live/types.ts';
 import type { OutgoingMessage, Tags } from '../../../core/message.ts';
 import { NO_IDS, originOf, userPropertiesOf, type Message } from '../messages/message.ts';
 import { attributesOf } from '../messages/view.ts';
-import { shortageAmong } from '../publishing/shortage.ts';
-import type { Shortage } from '../../../transport/publishes/shortages.ts';
+import { reachedLimitAmong } from '../publishing/reached-limit.ts';
+import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import type { Parts } from '../parts.ts';
 import { DirectCopy } from '../publishing/copies.ts';
 import type { Subscription } from '../publishing/subscriber.ts';
@@ -71,11 +71,11 @@ export class KubeMqMapping implements Mapping {
   }
 
   /** Why the channel of a mapped topic has no room. Throws if the client cannot publish to it. */
-  shortageOf(client: Client, topic: string): Shortage | undefined {
+  reachedLimitOf(client: Client, topic: string): ReachedLimit | undefined {
     const target = targetOf(topic, this.#parts.config, REASON.topicNameInvalid);
     requireNeeds(client, MQTT_RIGHTS.publish.each.mapped, target);
     const isStored = target.kind === 'queue' || target.kind === 'log';
-    return isStored ? shortageAmong(this.#parts, [target.channel], undefined) : undefined;
+    return isStored ? reachedLimitAmong(this.#parts, [target.channel], undefined) : undefined;
   }
 
   /** Throws if the client cannot have a will with this topic. False for an ordinary topic. */

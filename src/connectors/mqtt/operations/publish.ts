@@ -15,7 +15,7 @@ import type { PublishGrant } from '../../../core/access/grants.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
 import { RoomWait } from '../../../transport/publishes/room-wait.ts';
-import type { Shortage } from '../../../transport/publishes/shortages.ts';
+import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 type Header = Pick<Publish, 'qos' | 'packetId'>;
@@ -45,15 +45,15 @@ function waitsForRoom(peer: Peer, packet: Publish, given: Message, recorded: Rec
   const { connection } = peer;
   const { clock, socket } = connection.context;
   let message = given;
-  const findShortage = (): Shortage | undefined =>
-    recorded.expectsAnswer ? shortageOf(peer, message) : undefined;
+  const findLimit = (): ReachedLimit | undefined =>
+    recorded.expectsAnswer ? reachedLimitOf(peer, message) : undefined;
   peer.roomWait ??= new RoomWait(peer.publishes, clock, holderOf(socket));
-  if (!peer.roomWait.mustWait(findShortage)) return false;
+  if (!peer.roomWait.mustWait(findLimit)) return false;
   message = { ...given, payload: unpinned(given.payload), forwarded: unpinned(given.forwarded) };
   const header = { qos: packet.qos, packetId: packet.packetId };
   peer.roomWait.add({
     bytes: message.payload.length + message.forwarded.length + message.topic.length,
-    findShortage,
+    findLimit,
     run() {
       try {
         passOn(peer, header, message, recorded);
@@ -66,12 +66,12 @@ function waitsForRoom(peer: Peer, packet: Publish, given: Message, recorded: Rec
   return true;
 }
 
-function shortageOf(peer: Peer, message: Message): Shortage | undefined {
+function reachedLimitOf(peer: Peer, message: Message): ReachedLimit | undefined {
   const { mapping, publisher } = peer.connection.shared;
   try {
-    if (mapping?.owns(message.topic) === true) return mapping.shortageOf(peer.client, message.topic);
+    if (mapping?.owns(message.topic) === true) return mapping.reachedLimitOf(peer.client, message.topic);
     peer.grantTo(message.topic);
-    return publisher.shortageOf(message);
+    return publisher.reachedLimitOf(message);
   } catch {
     // The publish itself meets the same error, and reports it.
     return undefined;

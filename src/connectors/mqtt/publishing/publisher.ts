@@ -22,8 +22,8 @@ import {
   optionsFor,
   type SubscriptionTree,
 } from './subscriber.ts';
-import { shortageAmong } from './shortage.ts';
-import type { Shortage } from '../../../transport/publishes/shortages.ts';
+import { reachedLimitAmong } from './reached-limit.ts';
+import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
 import { PublishTrace } from './trace.ts';
 import type { Writer } from '../store/writer.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
@@ -197,12 +197,12 @@ export class Publisher {
   }
 
   /** Why `publish` would refuse this message now, if that is a lack of room. */
-  shortageOf(message: Message): Shortage | undefined {
+  reachedLimitOf(message: Message): ReachedLimit | undefined {
     const { topic, qos, retain, payload } = message;
     const sessions = this.queuingSubscribers(topic, qos).map(({ channel }) => channel);
     const channels = [...sessions, ...this.exchangeQueuesOf(message)];
     const isStored = channels.length > 0 || (retain && payload.length > 0);
-    return isStored ? shortageAmong(this.#parts, channels, topicChannel(topic)) : undefined;
+    return isStored ? reachedLimitAmong(this.#parts, channels, topicChannel(topic)) : undefined;
   }
 
   #currentFilters(): NearFilters {

@@ -4,7 +4,7 @@ import type { OutgoingMessage } from '../../core/message.ts';
 import type { FullQuota, StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
 
 /** Why the broker has no room for a publish. */
-export interface Shortage {
+export interface ReachedLimit {
   isOver(): boolean;
   /** Whether removing a message from this queue helps to end it. */
   isEasedBy(queue: ChannelName): boolean;
@@ -12,7 +12,7 @@ export interface Shortage {
   report(): void;
 }
 
-export function quotaShortage(quotas: StorageQuotas, full: FullQuota | undefined): Shortage | undefined {
+export function reachedQuota(quotas: StorageQuotas, full: FullQuota | undefined): ReachedLimit | undefined {
   if (full === undefined) return undefined;
   const { quota } = full;
   return {
@@ -23,10 +23,10 @@ export function quotaShortage(quotas: StorageQuotas, full: FullQuota | undefined
 }
 
 /** A resource alarm, or a queue that holds too much of the memory. The broker reports both by itself. */
-export function resourceShortage(
+export function reachedResourceLimit(
   broker: Pick<BrokerView, 'resourceAlarm' | 'memoryRefusal'>,
   copies: readonly OutgoingMessage[],
-): Shortage | undefined {
+): ReachedLimit | undefined {
   const isOver = (): boolean => (broker.resourceAlarm() ?? broker.memoryRefusal(copies)) === undefined;
   return isOver() ? undefined : { isOver, isEasedBy: () => true, report: () => undefined };
 }

@@ -1,25 +1,29 @@
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
-import { quotaShortage, resourceShortage, type Shortage } from '../../../transport/publishes/shortages.ts';
+import {
+  reachedQuota,
+  reachedResourceLimit,
+  type ReachedLimit,
+} from '../../../transport/publishes/reached-limits.ts';
 import type { Parts } from '../parts.ts';
 
 const NO_BODY = Buffer.alloc(0);
 
 /** Why the broker would refuse to store a message in these channels now. `topic` is the channel of its topic, if it has one. */
-export function shortageAmong(
+export function reachedLimitAmong(
   parts: Parts,
   channels: readonly ChannelName[],
   topic: ChannelName | undefined,
-): Shortage | undefined {
+): ReachedLimit | undefined {
   const quotas = parts.context.storageQuotas;
   const names = topic === undefined ? channels : [...channels, topic];
   const copies = channels.map((channel) => ({ channel, body: NO_BODY }));
   return (
     (quotas &&
-      quotaShortage(
+      reachedQuota(
         quotas,
         quotas.fullAmong(names, (name) => quotas.covering(name)),
       )) ??
-    resourceShortage(ownBrokerOf(parts), copies)
+    reachedResourceLimit(ownBrokerOf(parts), copies)
   );
 }
