@@ -18,7 +18,7 @@ function connect() {
   const reached = {
     isOver: () => !state.isFull,
     isEasedBy: (queue: string) => queue === 'shared',
-    report: () => void state.reports++,
+    report: () => (state.reports += 1),
   };
   const outcomes: string[] = [];
   function publish(name: string, { bytes = 1, isCovered = true } = {}): void {
