@@ -1,7 +1,7 @@
 import { realTime, type Clock, type Timer } from '../../base/clock.ts';
 import { HELD_MESSAGE_BYTES, type Holder } from '../../base/memory/holder.ts';
+import type { ChannelName } from '../../core/channel-name.ts';
 import type { PublishLedger } from './publish-ledger.ts';
-import type { ReachedLimit } from './reached-limits.ts';
 
 export const ROOM_WAIT_LIMITS = {
   /** How long a client's publish waits. That doubles each time that it has passed, so a relay also gets through a quota that frees slowly. */
@@ -15,6 +15,15 @@ export const ROOM_WAIT_LIMITS = {
   publishesMax: 10_000,
   bytesMax: 16 * 1024 * 1024,
 } as const;
+
+/** Why the broker has no room for a publish. */
+export interface ReachedLimit {
+  isOver(): boolean;
+  /** Whether removing a message from this queue helps to end it. */
+  isEasedBy(queue: ChannelName): boolean;
+  /** Tells the operator that a publish waits for its end. A problem lasts as long as that is repeated. */
+  report(): void;
+}
 
 /** Undefined if the publish may go on, which includes one that will be refused for another reason. */
 export type FindLimit = () => ReachedLimit | undefined;

@@ -31,7 +31,7 @@ import type { Commit, HeldPublish } from '../channel/transaction.ts';
 import { BrokerError, OUTCOME_UNKNOWN } from '../../../core/errors.ts';
 import type { Delays } from '../channel/host.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
-import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import { PendingPublish } from './pending-publish.ts';
 
 export interface PublisherHost extends BatchesHost {

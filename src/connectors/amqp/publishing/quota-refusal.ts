@@ -9,7 +9,8 @@ import { ReplyError } from '../wire/reply.ts';
 import type { BatchesHost } from './batches.ts';
 import type { Published } from '../tracing/publish-events.ts';
 import type { PublishRouter } from './router.ts';
-import { reachedQuota, type ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import { reachedQuota } from '../../kit/quotas/reached-limits.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
 
 /**

@@ -1,7 +1,6 @@
 import { unpinned } from '../../../base/memory/owned-bytes.ts';
 import type { RecordedPublish } from '../../../transport/publishes/publish-ledger.ts';
-import { RoomWait } from '../../../transport/publishes/room-wait.ts';
-import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import { RoomWait, type ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import type { AmqpChannel } from '../channel/amqp-channel.ts';
 import type { IncomingPublish, Publisher } from './publisher.ts';
 

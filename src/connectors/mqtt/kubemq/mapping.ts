@@ -7,7 +7,7 @@ import type { OutgoingMessage, Tags } from '../../../core/message.ts';
 import { NO_IDS, originOf, userPropertiesOf, type Message } from '../messages/message.ts';
 import { attributesOf } from '../messages/view.ts';
 import { reachedLimitAmong } from '../publishing/reached-limit.ts';
-import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import type { Parts } from '../parts.ts';
 import { DirectCopy } from '../publishing/copies.ts';
 import type { Subscription } from '../publishing/subscriber.ts';

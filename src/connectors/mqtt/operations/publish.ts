@@ -14,8 +14,7 @@ import { MqttError, REASON } from '../wire/reasons.ts';
 import type { PublishGrant } from '../../../core/access/grants.ts';
 import { requireUnreserved } from '../topics/reserved.ts';
 import type { RecordedPublish, Refusal } from '../../../transport/publishes/publish-ledger.ts';
-import { RoomWait } from '../../../transport/publishes/room-wait.ts';
-import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import { RoomWait, type ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import { refusalCauseOf, type RefusalCause } from '../../../transport/publishes/refusal-causes.ts';
 
 type Header = Pick<Publish, 'qos' | 'packetId'>;

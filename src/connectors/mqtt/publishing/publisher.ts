@@ -23,7 +23,7 @@ import {
   type SubscriptionTree,
 } from './subscriber.ts';
 import { reachedLimitAmong } from './reached-limit.ts';
-import type { ReachedLimit } from '../../../transport/publishes/reached-limits.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import { PublishTrace } from './trace.ts';
 import type { Writer } from '../store/writer.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';

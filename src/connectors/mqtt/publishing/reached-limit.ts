@@ -1,10 +1,7 @@
 import type { ChannelName } from '../../../core/channel-name.ts';
 import { ownBrokerOf } from '../../../core/access/own-authority.ts';
-import {
-  reachedQuota,
-  reachedResourceLimit,
-  type ReachedLimit,
-} from '../../../transport/publishes/reached-limits.ts';
+import { reachedQuota, reachedResourceLimit } from '../../kit/quotas/reached-limits.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 import type { Parts } from '../parts.ts';
 
 const NO_BODY = Buffer.alloc(0);

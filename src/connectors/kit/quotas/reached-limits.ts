@@ -1,16 +1,7 @@
-import type { BrokerView } from '../../core/broker-api.ts';
-import type { ChannelName } from '../../core/channel-name.ts';
-import type { OutgoingMessage } from '../../core/message.ts';
-import type { FullQuota, StorageQuotas } from '../../core/storage-quotas/storage-quotas.ts';
-
-/** Why the broker has no room for a publish. */
-export interface ReachedLimit {
-  isOver(): boolean;
-  /** Whether removing a message from this queue helps to end it. */
-  isEasedBy(queue: ChannelName): boolean;
-  /** Tells the operator that a publish waits for its end. A problem lasts as long as that is repeated. */
-  report(): void;
-}
+import type { BrokerView } from '../../../core/broker-api.ts';
+import type { OutgoingMessage } from '../../../core/message.ts';
+import type { FullQuota, StorageQuotas } from '../../../core/storage-quotas/storage-quotas.ts';
+import type { ReachedLimit } from '../../../transport/publishes/room-wait.ts';
 
 export function reachedQuota(quotas: StorageQuotas, full: FullQuota | undefined): ReachedLimit | undefined {
   if (full === undefined) return undefined;
